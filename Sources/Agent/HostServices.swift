@@ -26,16 +26,17 @@ struct HostServices: NodeServices {
         self.context = context
         let process = try ProcessRuntime(context.data, context.configuration, logger: context.logger)
         isolation = Isolation(context)
-        let walled = IsolatedEngine(context, filter: isolation?.filter)
+        let isolatedEngine = IsolatedEngine(context, filter: isolation?.filter)
         runtimes = Runtimes(
-            process: process, others: try ServiceList.runtimes(context, process: process, walled: walled))
+            process: process,
+            others: try ServiceList.runtimes(context, process: process, isolatedEngine: isolatedEngine))
         collection = LogCollection(context)
         let commands = InstanceCommands(context, isolation: isolation)
         volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation, emit: emit)
         network = NetworkService(context, isolation: isolation)
         disks = DiskWatch(context)
         let usual = try await ServiceList.all(
-            context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
+            context, isolatedEngine: isolatedEngine, commands: commands, volumes: volumes, runtimes: runtimes)
         let ways = NetworkProbes(
             context, beside: usual, tunnel: { [network] in network?.report }, disks: { [disks] in await disks.usage() })
         let walls = TrialIsolation(context, isolation: isolation, volumes: volumes, beside: usual)

@@ -5,15 +5,15 @@ import LocalNode
 /// Lists the runtimes and services that an agent is made of.
 enum ServiceList {
     /// Returns the runtimes beside the one for processes.
-    static func runtimes(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws
+    static func runtimes(_ context: NodeContext, process: ProcessRuntime, isolatedEngine: IsolatedEngine?) throws
         -> [any Runtime]
     {
-        try ContainerRuntime(context, process: process, walled: walled).map { [$0] } ?? []
+        try ContainerRuntime(context, process: process, isolatedEngine: isolatedEngine).map { [$0] } ?? []
     }
 
     /// Returns the services, in the order in which they prepare and amend a run.
     static func all(
-        _ context: NodeContext, walled: IsolatedEngine?, commands: InstanceCommands, volumes: NodeVolumes,
+        _ context: NodeContext, isolatedEngine: IsolatedEngine?, commands: InstanceCommands, volumes: NodeVolumes,
         runtimes: Runtimes
     )
         async throws -> [any AgentService]
@@ -32,8 +32,8 @@ enum ServiceList {
             always.append(firewall)
         }
         always.append(await NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
-        guard let builds = ImageBuilds(context, files: files, walled: walled),
-            let images = NodeImages(context, walled: walled)
+        guard let builds = ImageBuilds(context, files: files, isolatedEngine: isolatedEngine),
+            let images = NodeImages(context, isolatedEngine: isolatedEngine)
         else {
             return always
         }

@@ -19,7 +19,7 @@ package final class ContainerRuntime: Runtime {
     private let attendantExecutable: String
     private let process: ProcessRuntime
     private let engine: ContainerEngine
-    private let walled: IsolatedEngine?
+    private let isolatedEngine: IsolatedEngine?
     private let bridge: Bridge
     private let checks: CommandChecks
     private let imageChecks: ImageChecks
@@ -31,7 +31,7 @@ package final class ContainerRuntime: Runtime {
     private let tidying: Task<Void, Never>
 
     /// Returns nil if the configuration names no engine. The engine need not be up.
-    package init?(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws(AgentError) {
+    package init?(_ context: NodeContext, process: ProcessRuntime, isolatedEngine: IsolatedEngine?) throws(AgentError) {
         guard let address = context.configuration.containerEngine else { return nil }
         guard let engine = ContainerEngine(address) else {
             throw AgentError("the container engine \"\(address)\" must be unix:///PATH or tcp://HOST:PORT")
@@ -39,7 +39,7 @@ package final class ContainerRuntime: Runtime {
         self.context = context
         self.process = process
         self.engine = engine
-        self.walled = walled
+        self.isolatedEngine = isolatedEngine
         data = context.data
         logLimitBytes = context.configuration.logLimitBytes
         attendantExecutable = context.configuration.ownExecutable
@@ -65,9 +65,11 @@ package final class ContainerRuntime: Runtime {
         // An earlier run may have lost its directory, and then only the engine knows of its container.
         try await leftovers.remove(of: run.key.instance)
         let images = PrivateImages(in: data, for: run.organisation)
-        let walled = run.limits?.reachesMetadata == false ? walled : nil
-        try await ImagePull(on: engine, images, login: context.registryLogins[run.key.instance], walled: walled)
-            .perform(container, asking: ImageResolver(context: context, engine: engine), progress: progress)
+        let isolatedEngine = run.limits?.reachesMetadata == false ? isolatedEngine : nil
+        try await ImagePull(
+            on: engine, images, login: context.registryLogins[run.key.instance], isolatedEngine: isolatedEngine
+        )
+        .perform(container, asking: ImageResolver(context: context, engine: engine), progress: progress)
         if run.isPreview { try await images.requireFullName(of: container, on: engine) }
         let traits = try await EngineTraits(of: engine)
         engineTraits.withLock { $0 = traits }

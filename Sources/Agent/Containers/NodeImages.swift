@@ -8,13 +8,13 @@ import NIOCore
 /// pulls an image while the run that is to be replaced still serves.
 package struct NodeImages: AgentService {
     private let resolver: ImageResolver
-    private let walled: IsolatedEngine?
+    private let isolatedEngine: IsolatedEngine?
 
     /// Returns nil if the node has no container engine.
-    package init?(_ context: NodeContext, walled: IsolatedEngine?) {
+    package init?(_ context: NodeContext, isolatedEngine: IsolatedEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
         resolver = ImageResolver(context: context, engine: engine)
-        self.walled = walled
+        self.isolatedEngine = isolatedEngine
     }
 
     /// Pulls the image of the order's component, for its organisation.
@@ -24,8 +24,8 @@ package struct NodeImages: AgentService {
         guard let container = order.component.container else { return }
         let images = PrivateImages(in: resolver.context.data, for: order.organisation)
         let reach = Reach.transfer(Confinement(of: .image, granted: order.permissions ?? []))
-        let walled = reach.allows(.metadata) ? nil : walled
-        let pull = ImagePull(on: resolver.engine, images, login: order.registryLogin, walled: walled)
+        let isolatedEngine = reach.allows(.metadata) ? nil : isolatedEngine
+        let pull = ImagePull(on: resolver.engine, images, login: order.registryLogin, isolatedEngine: isolatedEngine)
         do { try await pull.perform(container, asking: resolver, progress: progress) } catch {
             throw Preflight.Failure(.image, container.image, detail: "\(error)")
         }

@@ -30,17 +30,21 @@ struct BaseImages {
     /// Returns the id of an image in the node's engine, which pulls it as it would for a component.
     ///
     /// - Parameter pulling: whether the registry is asked although the node has the image.
-    func obtain(_ name: ImageName, on engine: ContainerEngine, walled: IsolatedEngine?, pulling: Bool, log: BuildLog)
+    func obtain(
+        _ name: ImageName, on engine: ContainerEngine, isolatedEngine: IsolatedEngine?, pulling: Bool, log: BuildLog
+    )
         async throws -> String
     {
         // podman also finds an image that a login has fetched by the end of its name.
         let usable: PrivateImages = loginScope?.includes(name) == false ? images.withoutLogins : images
         guard let loginScope, loginScope.withholds(stored, from: name) else {
             return try await obtain(
-                name, on: engine, walled: walled, pulling: pulling, log: log, as: stored.login(for: name), usable)
+                name, on: engine, isolatedEngine: isolatedEngine, pulling: pulling, log: log,
+                as: stored.login(for: name), usable)
         }
         do {
-            return try await obtain(name, on: engine, walled: walled, pulling: pulling, log: log, as: nil, usable)
+            return try await obtain(
+                name, on: engine, isolatedEngine: isolatedEngine, pulling: pulling, log: log, as: nil, usable)
         } catch let error as AgentError {
             log.add("\(error)\n")
             throw AgentError("cannot pull image \(name) without a login; \(loginScope.advice)")
@@ -48,14 +52,14 @@ struct BaseImages {
     }
 
     private func obtain(
-        _ name: ImageName, on engine: ContainerEngine, walled: IsolatedEngine?, pulling: Bool, log: BuildLog,
+        _ name: ImageName, on engine: ContainerEngine, isolatedEngine: IsolatedEngine?, pulling: Bool, log: BuildLog,
         as login: RegistryCredentials?, _ images: PrivateImages
     ) async throws -> String {
         func usable() async throws -> String? {
             try await engine.inspect(name).flatMap { images.mayUse($0) ? $0.id : nil }
         }
         if !pulling || name.isLocal || name.digest != nil, let id = try await usable() { return id }
-        try await ImagePull(on: engine, images, login: login, walled: walled).pull(name) {
+        try await ImagePull(on: engine, images, login: login, isolatedEngine: isolatedEngine).pull(name) {
             log.add($0 + "\n")
         }
         guard let id = try await usable() else { throw AgentError("the engine lacks image \(name) after pulling it") }

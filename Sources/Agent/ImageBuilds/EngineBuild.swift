@@ -12,7 +12,7 @@ struct EngineBuild: Sendable {
     let context: NodeContext
     let engine: ContainerEngine
     /// nil if the build may use the node's network.
-    let walled: IsolatedEngine?
+    let isolatedEngine: IsolatedEngine?
     /// The result of confirming the packet filter for this build.
     let caller: IsolatedCaller?
     let order: BuildOrder
@@ -41,7 +41,7 @@ struct EngineBuild: Sendable {
                 try await engine.build(
                     TarStream([tar]), dockerfile: isApart ? Self.dockerfileName : recipe.dockerfile,
                     target: recipe.target,
-                    arguments: recipe.args ?? [:], logins: logins, isOnBridge: walled != nil,
+                    arguments: recipe.args ?? [:], logins: logins, isOnBridge: isolatedEngine != nil,
                     usesCache: !file.mountsFiles,
                     log: log.add)
             }
@@ -49,8 +49,8 @@ struct EngineBuild: Sendable {
         let before = try? await engine.imageKeys()
         do {
             let id: String
-            if let walled {
-                id = try await walled.use(as: caller, runsSteps: true, build)
+            if let isolatedEngine {
+                id = try await isolatedEngine.use(as: caller, runsSteps: true, build)
             } else {
                 id = try await build(on: engine)
             }

@@ -11,7 +11,7 @@ struct ImageBuilder: Sendable {
     private let context: NodeContext
     private let engine: ContainerEngine
     /// nil if the node has no address to close.
-    private let walled: IsolatedEngine?
+    private let isolatedEngine: IsolatedEngine?
     private let files: NodeFiles
     private let collector: ImageCollector
     private let loader: ImageLoader
@@ -24,12 +24,12 @@ struct ImageBuilder: Sendable {
     private let keptFolders = KeptFolders()
 
     init(
-        _ context: NodeContext, engine: ContainerEngine, walled: IsolatedEngine?, files: NodeFiles,
+        _ context: NodeContext, engine: ContainerEngine, isolatedEngine: IsolatedEngine?, files: NodeFiles,
         collector: ImageCollector, loader: ImageLoader, builders: Builders
     ) {
         self.context = context
         self.engine = engine
-        self.walled = walled
+        self.isolatedEngine = isolatedEngine
         self.files = files
         self.collector = collector
         self.loader = loader
@@ -49,10 +49,10 @@ struct ImageBuilder: Sendable {
     }
 
     private func make(_ order: BuildOrder, log: BuildLog) async throws -> BuiltImage {
-        var walled = order.closesMetadata == true ? walled : nil
-        if try await walled?.isNeeded(for: order.organisation) == false { walled = nil }
-        let caller = try await walled?.confirmFilter(for: order.organisation)
-        var network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
+        var isolatedEngine = order.closesMetadata == true ? isolatedEngine : nil
+        if try await isolatedEngine?.isNeeded(for: order.organisation) == false { isolatedEngine = nil }
+        let caller = try await isolatedEngine?.confirmFilter(for: order.organisation)
+        var network = isolatedEngine == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
         var isolation: String?
         if order.isPreview == true {
             let hasUserNamespace = try await builders.hasUserNamespace()
@@ -66,7 +66,8 @@ struct ImageBuilder: Sendable {
                 throw AgentError("a preview's build needs BuildKit, which --agent-builder-image turns off on this node")
             }
             let build = EngineBuild(
-                context: context, engine: engine, walled: walled, caller: caller, order: order, log: log)
+                context: context, engine: engine, isolatedEngine: isolatedEngine, caller: caller, order: order, log: log
+            )
             let id = try await build.make(from: source)
             return (id, try await sender.send(id, from: engine, log: log))
         }
@@ -77,7 +78,7 @@ struct ImageBuilder: Sendable {
         }
         let images = try await BaseImages(of: order, context)
         let build = BuildKitBuild(
-            session: session, engine: engine, walled: walled, images: images, frontends: frontends,
+            session: session, engine: engine, isolatedEngine: isolatedEngine, images: images, frontends: frontends,
             keptFolders: keptFolders, owner: "\(order.cacheHolder) \(order.assembly)", log: log)
         do {
             let manifest = try await build.make(from: source, bases: bases)

@@ -26,13 +26,13 @@ package struct ImageBuilds: AgentService, Preflighting {
     private let builders: Builders
 
     /// Returns nil if the node has no container engine.
-    package init?(_ context: NodeContext, files: NodeFiles, walled: IsolatedEngine?) {
+    package init?(_ context: NodeContext, files: NodeFiles, isolatedEngine: IsolatedEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
         collector = ImageCollector(context, engine: engine)
         loader = ImageLoader(engine: engine, files: files, own: OwnImages(in: context.data))
         builders = Builders(context, engine: engine)
         let builder = ImageBuilder(
-            context, engine: engine, walled: walled, files: files, collector: collector, loader: loader,
+            context, engine: engine, isolatedEngine: isolatedEngine, files: files, collector: collector, loader: loader,
             builders: builders)
         queue = BuildQueue(build: builder.build)
     }

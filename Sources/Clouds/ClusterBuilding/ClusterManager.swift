@@ -25,17 +25,17 @@ package struct ClusterManager: Sendable {
     package static func run(_ client: EtcdClient, controllers: ControllerBoard, packages: String, logger: Logger) async
     {
         let manager = ClusterManager(client: client, controllers: controllers, packages: packages, logger: logger)
-        var workers: [String: (errand: String, task: Task<Void, Never>)] = [:]
+        var workers: [String: (workName: String, task: Task<Void, Never>)] = [:]
         let records = KeyRange.prefix(CloudKeys.clusterRecords)
         try? await StoreFollower(client, of: "the clusters", logger: logger).run { read in
-            let tasks = Dictionary(uniqueKeysWithValues: try await read.keys(in: records).compactMap(errand))
-            for (key, worker) in workers where tasks[key] != worker.errand {
+            let tasks = Dictionary(uniqueKeysWithValues: try await read.keys(in: records).compactMap(workName))
+            for (key, worker) in workers where tasks[key] != worker.workName {
                 worker.task.cancel()
                 await worker.task.value
                 workers[key] = nil
             }
-            for (key, errand) in tasks where workers[key] == nil {
-                workers[key] = (errand, Task { await manager.work(on: key) })
+            for (key, workName) in tasks where workers[key] == nil {
+                workers[key] = (workName, Task { await manager.work(on: key) })
             }
             return [records]
         } events: { _ in
@@ -46,7 +46,7 @@ package struct ClusterManager: Sendable {
     }
 
     /// Names the work that a record asks for. An order to destroy changes the name, which interrupts a creation.
-    private static func errand(_ stored: KeyValue) -> (key: String, errand: String)? {
+    private static func workName(_ stored: KeyValue) -> (key: String, workName: String)? {
         guard let record = try? ClusterRecord(json: stored.value), !record.step.isFinal else { return nil }
         return (stored.keyText, "\(record.owner.id) \(record.isDestroyOrdered)")
     }

@@ -26,7 +26,7 @@ struct TrialCommand: Sendable {
         guard let trial = view.trials[id]?.value, let assembly = view.assemblies[trial.copyName] else { return nil }
         let first = InstanceID(assembly: trial.copyName, component: command.component ?? "", index: 0)
         // A job has no run to enter.
-        let hasEnded = assembly.holdings(of: first).last?.isCompleted == true
+        let hasEnded = assembly.assignedInstances(of: first).last?.isCompleted == true
         copy = trial.copyName
         request = CommandRequest(
             instance: command.component, command: command.words, oneOff: hasEnded, terminal: nil, input: false)

@@ -41,7 +41,9 @@ struct MaintenanceController {
             let runs = assembly.currentRecord?.state == .running
             let generation = assembly.wanted?.value?.generation ?? 0
             if !runs { facts.troubled[name] = generation }
-            let assignedInstances = assembly.assignments.keys.flatMap(assembly.holdings).filter { !$0.hasEnded }
+            let assignedInstances = assembly.assignments.keys.flatMap(assembly.assignedInstances).filter {
+                !$0.hasEnded
+            }
             for assigned in assignedInstances
             where !assigned.component.hasVolumes || assigned.canHandOver(among: assignedInstances)
                 || assigned.awaitsPrimary(among: assignedInstances)

@@ -30,7 +30,7 @@ enum VolumeWork: Hashable {
                 else { continue }
                 due.append(.returnToData(instance, after: id))
             }
-            let assignedInstances = assembly.assignments.keys.flatMap(assembly.holdings)
+            let assignedInstances = assembly.assignments.keys.flatMap(assembly.assignedInstances)
             for assigned in assignedInstances where assigned.component.hasVolumes && !assigned.hasEnded {
                 copying.formUnion(assigned.assignment.seed?.sources.compactMap(\.node) ?? [])
                 let order = orders["\(assigned.instance)"].flatMap { $0.token == assigned.token ? $0 : nil }

@@ -48,7 +48,9 @@ package struct LossForecaster: Sendable {
             nodes: nodes.sorted(), voters: voters.count, votersLeft: left,
             keepsQuorum: voters.isEmpty || left > voters.count / 2, keepsEngine: !engines.isSubset(of: nodes),
             keepsDoor: doors.isEmpty || !doors.allSatisfy(nodes.contains))
-        let assignedInstances = player.holdings(on: nodes).filter { !$0.isScheduled && $0.instance.trial == nil }
+        let assignedInstances = player.assignedInstances(on: nodes).filter {
+            !$0.isScheduled && $0.instance.trial == nil
+        }
         let standstill =
             !forecast.keepsQuorum
             ? Cause.quorumLost(count: left, total: voters.count) : forecast.keepsEngine ? nil : Cause.noEngine
@@ -70,7 +72,7 @@ package struct LossForecaster: Sendable {
     ) {
         for assigned in assignedInstances {
             let (instance, name) = (assigned.instance, assigned.instance.assembly)
-            let after = end?.view.assemblies[name]?.holdings(of: instance) ?? []
+            let after = end?.view.assemblies[name]?.assignedInstances(of: instance) ?? []
             if let new = after.last(where: { end?.view.alive[$0.node] != nil }) {
                 forecast.moves.append(.init(instance: instance, from: assigned.node, to: new.node))
                 continue
@@ -137,8 +139,10 @@ package struct LossForecaster: Sendable {
 
     /// Returns the nodes on which each component with routes is healthy.
     private static func servers(in assembly: AssemblyView) -> [String: Set<String>] {
-        assembly.assignments.keys.flatMap(assembly.holdings).filter { $0.component.routes != nil && $0.isServing }
-            .reduce(into: [:]) { $0[$1.instance.component, default: []].insert($1.node) }
+        assembly.assignments.keys.flatMap(assembly.assignedInstances).filter {
+            $0.component.routes != nil && $0.isServing
+        }
+        .reduce(into: [:]) { $0[$1.instance.component, default: []].insert($1.node) }
     }
 
     private func addData(of assignedInstances: [AssignedInstance], to forecast: inout LossForecast) {

@@ -11,7 +11,7 @@ extension Examination {
         let specification: AssemblySpecification
         let record: AssemblyRecord
         /// Without the runs of scheduled jobs.
-        let holdings: [AssignedInstance]
+        let assignedInstances: [AssignedInstance]
         let followsGit: Bool
 
         var isInError: Bool { record.state == .preerror || record.state == .posterror }
@@ -50,12 +50,14 @@ extension Examination {
         guard let assembly = view.checkedAssembly(name), assembly.wanted?.value?.state == .running,
             let record = assembly.currentRecord, let stored = assembly.specification?.value
         else { return }
-        let assignedInstances = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter { !$0.isScheduled }
+        let assignedInstances = assembly.assignments.keys.sorted().flatMap(assembly.assignedInstances).filter {
+            !$0.isScheduled
+        }
         let source: GitSource? = view.gitSources[GitSourceID(organisation: assembly.organisation, assembly: name)]?
             .value
         let launch = Launch(
             name: name, view: assembly, specification: stored.steered(by: assembly.currentSteering), record: record,
-            holdings: assignedInstances, followsGit: source != nil && source?.removedAt == nil)
+            assignedInstances: assignedInstances, followsGit: source != nil && source?.removedAt == nil)
         examineRuns(of: launch, stranded: noteStranded(of: launch))
         examineLastUpdate(of: launch)
         examinePasswords(of: launch)
@@ -67,7 +69,7 @@ extension Examination {
 
     /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns them.
     private mutating func noteStranded(of launch: Launch) -> [AssignedInstance] {
-        let left = launch.holdings.filter { assigned in
+        let left = launch.assignedInstances.filter { assigned in
             !isAlive(assigned.node) && !assigned.hasEnded
                 && launch.view.assignments[assigned.instance]?.keys.contains(where: isAlive) != true
         }
@@ -101,15 +103,16 @@ extension Examination {
             return
         }
         let report = finding.cause.chain.lazy.compactMap { cause in
-            launch.holdings.first { $0.instance == cause.instance && $0.node == cause.node }?.latest
+            launch.assignedInstances.first { $0.instance == cause.instance && $0.node == cause.node }?.latest
         }.first
         finding.lastLines = report?.lastEnd?.lastLines
-        let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
+        let up = Set(launch.assignedInstances.filter(\.isUp).map(\.instance.component))
         // If all instances of a component are on lost nodes, the other components may fail only because they cannot reach
         // it. The node's incident covers that, so the assembly opens none.
         let isOfLostNode =
             stranded.contains { !up.contains($0.instance.component) }
-            || (!stranded.isEmpty && finding.kind != .crashLoop && !launch.holdings.contains { $0.fault != nil })
+            || (!stranded.isEmpty && finding.kind != .crashLoop
+                && !launch.assignedInstances.contains { $0.fault != nil })
         if isOfLostNode {
             patience = .endless
         } else if isUnderWay(launch) || isMaintained(launch, isCrashing: finding.kind == .crashLoop) {
@@ -126,13 +129,15 @@ extension Examination {
     /// Whether an upgrade or a reboot of one of its nodes excuses the assembly's fault. Once the node is back, crashes are
     /// not excused, although the maintenance waits for this assembly to run.
     private func isMaintained(_ launch: Launch, isCrashing: Bool) -> Bool {
-        guard let node = maintainedNode, launch.holdings.contains(where: { $0.node == node }) else { return false }
+        guard let node = maintainedNode, launch.assignedInstances.contains(where: { $0.node == node }) else {
+            return false
+        }
         return !isCrashing || !isAlive(node)
     }
 
     private func crashLoop(in launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
         let horizon = Timestamp(milliseconds: now.milliseconds - Self.loop.units * unit)
-        for assigned in launch.holdings where assigned.assignment.run && !assigned.hasEnded {
+        for assigned in launch.assignedInstances where assigned.assignment.run && !assigned.hasEnded {
             guard let report = assigned.latest, report.crashes != nil || report.isTroubling else { continue }
             let count = report.crashes?.since(horizon).count ?? 0
             guard assigned.fault?.kind == .crashLoop || (count >= Self.loop.crashes && report.state != .failed) else {
@@ -150,17 +155,17 @@ extension Examination {
     private func failure(of launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
         let record = launch.record
         guard record.state != .running else { return nil }
-        let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
+        let up = Set(launch.assignedInstances.filter(\.isUp).map(\.instance.component))
         let isDown = launch.specification.components.contains {
             $0.count > 0 && $0.schedule == nil && $0.isJob != true && !up.contains($0.name)
         }
         let kind: Incident.Kind = isDown ? .down : .degraded
         if launch.isInError, let cause = Cause.of(record.reason, stored: record.cause) {
-            let faulty = launch.holdings.first { $0.fault != nil }
+            let faulty = launch.assignedInstances.first { $0.fault != nil }
             guard let faulty, let fault = faulty.fault else { return (launch.finding(kind, cause), .brief) }
             return (launch.finding(faulty.component.isJob == true ? .jobFailed : kind, fault), .brief)
         }
-        let late = launch.holdings.first { $0.assignment.run && !$0.isUp }
+        let late = launch.assignedInstances.first { $0.assignment.run && !$0.isUp }
         let cause =
             late.map {
                 Cause.starting(of: $0, time: $0.latest?.since ?? record.since, detail: $0.latest?.reason, because: nil)
@@ -238,7 +243,7 @@ extension Examination {
     private mutating func examineBackups(of launch: Launch) {
         let subject = launch.subject("backup")
         var proven: Set<InstanceID> = []
-        for assigned in launch.holdings {
+        for assigned in launch.assignedInstances {
             let component = assigned.component
             guard let backup = component.backup, let volume = component.backedUpVolumes(of: assigned.instance).first,
                 let status = launch.view.volumes[component.volumeID(volume.name, of: assigned.instance)]?[
@@ -294,7 +299,7 @@ extension Examination {
     }
 
     private mutating func examineSelfReports(of launch: Launch) {
-        for assigned in launch.holdings {
+        for assigned in launch.assignedInstances {
             guard let fault = assigned.latest?.ownFault else { continue }
             let finding = launch.finding(.reportedFault, Cause.reportsFault(of: assigned, detail: fault))
             add(launch.subject("fault"), finding, .brief, assembly: launch.name)

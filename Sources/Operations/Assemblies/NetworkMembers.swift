@@ -17,7 +17,9 @@ extension [Member] {
                 }
             }
             for (id, other) in tied where id.index < other.count && seen.insert(id).inserted {
-                guard let held = dryRun.holdings(of: id).last, held.node == node, !held.isCompleted else { continue }
+                guard let held = dryRun.assignedInstances(of: id).last, held.node == node, !held.isCompleted else {
+                    continue
+                }
                 all.append(Member(instance: id, component: other, token: held.token))
             }
         }

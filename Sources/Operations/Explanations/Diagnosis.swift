@@ -56,11 +56,13 @@ struct Diagnosis {
         if assembly.wanted?.state ?? .running == .running, assembly.specification.complaint(named: name) == nil {
             examinePlacement()
             let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
-            for assigned in instances.flatMap(dryRun.holdings) where !assigned.isCompleted { examine(assigned) }
+            for assigned in instances.flatMap(dryRun.assignedInstances) where !assigned.isCompleted {
+                examine(assigned)
+            }
             for (_, own) in (dryRun.view.assemblies[name]?.ownBackups ?? [:]).sorted(by: { $0.key < $1.key }) {
                 if let cause = Cause.trouble(of: own, at: .now) { add(.failing, cause) }
             }
-            examineNetwork(between: Set(instances.flatMap(dryRun.holdings).map(\.node)))
+            examineNetwork(between: Set(instances.flatMap(dryRun.assignedInstances).map(\.node)))
             examine(ways, excusingStarts: !isKept)
         }
         examineRecord()
@@ -127,7 +129,7 @@ struct Diagnosis {
     /// Asks the planner about the instances that have no live node.
     private mutating func examinePlacement() {
         let homeless = assembly.steered.withOpenRuns(of: assembly.record).instances.filter { instance in
-            dryRun.holdings(of: instance).allSatisfy { !isAlive($0.node) && !$0.hasEnded }
+            dryRun.assignedInstances(of: instance).allSatisfy { !isAlive($0.node) && !$0.hasEnded }
         }
         guard !homeless.isEmpty else { return }
         let planned = dryRun.findings(of: name)
@@ -170,7 +172,7 @@ struct Diagnosis {
         for fault in own.prefix(Self.mostPaths) {
             let way = fault.result.way
             if excusingStarts, fault.isOfInstance,
-                let run = way.instance.flatMap(dryRun.holdings)?.first(where: { $0.token == way.token }),
+                let run = way.instance.flatMap(dryRun.assignedInstances)?.first(where: { $0.token == way.token }),
                 isYoung(run)
             {
                 add(.waiting, Cause.notListeningYet(instance: run.instance, node: run.node, because: fault.cause))
@@ -280,7 +282,8 @@ struct Diagnosis {
 
     private func isUp(_ component: String) -> Bool {
         (0..<(assembly.steered.component(component)?.count ?? 0)).allSatisfy { index in
-            dryRun.holdings(of: InstanceID(assembly: name, component: component, index: index)).contains(where: \.isUp)
+            dryRun.assignedInstances(of: InstanceID(assembly: name, component: component, index: index)).contains(
+                where: \.isUp)
         }
     }
 

@@ -153,7 +153,7 @@ extension Plan.Step {
         self.init(instance: fate.instance, action: action, from: fate.from, to: fate.to, cause: fate.cause)
         reason = action == .blocked ? fate.cause?.sentence : fate.cause?.fact
         guard let component, action != .remove,
-            let old = dryRun.holdings(of: fate.instance).first(where: { $0.node == fate.from })?.component,
+            let old = dryRun.assignedInstances(of: fate.instance).first(where: { $0.node == fate.from })?.component,
             !old.runsLike(component)
         else { return }
         fields = FieldChange.reasons(toReplace: old, by: component)

@@ -67,7 +67,8 @@ extension LaunchStore {
             if route.order.deferral != nil { return route }
             let chosen = try await seed(inventory, route.to, route.members)
             route.order = MoveOrder(token: route.order.token, node: route.to, withoutData: true)
-            let isHealthy = dryRun.holdings(of: instance).first?.isUp == true && inventory.presences[route.from] != nil
+            let isHealthy =
+                dryRun.assignedInstances(of: instance).first?.isUp == true && inventory.presences[route.from] != nil
             let isDrained = inventory.drains[route.from] != nil
             if mayReturn, isHealthy, !isDrained { route.order.returnsTo = route.from }
             route.seed = { member in
@@ -101,7 +102,7 @@ extension LaunchStore {
             .keys.compactMap { InstanceID($0) }.filter { $0 != instance }.sorted()
         if given.deferral == nil, try await !isFetching(for: [instance] + sharers) { return nil }
         return try await order(instance) { assembly, _, dryRun in
-            guard let held = dryRun.holdings(of: instance).first else {
+            guard let held = dryRun.assignedInstances(of: instance).first else {
                 throw OperationError(
                     .refused, "\(instance) is on no node", cause: .init(.conflict, .instance, "\(instance)"))
             }
@@ -168,7 +169,7 @@ extension LaunchStore {
         // Drop the orders whose instances have moved, or they would pile up. Keep those of point-in-time restores, of
         // undoings and with `returnsTo`, because `RequestJudge` reads them until their requests end.
         var moves = (wanted.moves ?? [:]).filter { instance, order in
-            let held = InstanceID(instance).map(dryRun.holdings) ?? []
+            let held = InstanceID(instance).map(dryRun.assignedInstances) ?? []
             return order.seed?.replay != nil || order.returnsTo != nil || order.seed?.undoes != nil || held.isEmpty
                 || held.contains { $0.token == order.token }
         }
@@ -234,7 +235,7 @@ private struct Route {
                 .notFound, "there is no \(instance); megam show \(assembly.name) lists the instances",
                 cause: .init(.notFound, .instance, "\(instance)"))
         }
-        let held = dryRun.holdings(of: instance)
+        let held = dryRun.assignedInstances(of: instance)
         let data = (dryRun.view.assemblies[instance.assembly]?.volumes(of: instance, component) ?? []).sorted {
             $0 > $1
         }
@@ -260,7 +261,7 @@ private struct Route {
                 InstanceID(assembly: assembly.name, component: other.name, index: $0)
             })
             where id != instance {
-                let held = dryRun.holdings(of: id).last
+                let held = dryRun.assignedInstances(of: id).last
                 if held?.isCompleted != true {
                     members.append(Member(instance: id, component: other, token: held?.token ?? 0))
                 }

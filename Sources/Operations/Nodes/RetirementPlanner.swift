@@ -35,7 +35,8 @@ struct RetirementPlanner {
     var instances: [InstanceID] {
         let dryRun = inventory.dryRun
         let held = inventory.assignments.keys.filter { slot in
-            slot.node == node && dryRun.holdings(of: slot.instance).contains { $0.node == node && !$0.hasEnded }
+            slot.node == node
+                && dryRun.assignedInstances(of: slot.instance).contains { $0.node == node && !$0.hasEnded }
         }
         let stopping = inventory.reports.keys.filter { isUp && $0.node == node && inventory.assignments[$0] == nil }
         return Set((held + stopping).map(\.instance)).sorted()

@@ -83,7 +83,7 @@ extension Quota {
             for component in specification?.components ?? [] {
                 for index in 0..<min(max(0, component.count), AssemblySpecification.maximumInstances) {
                     let instance = InstanceID(assembly: goal.name, component: component.name, index: index)
-                    let held = dryRun.holdings(of: instance)
+                    let held = dryRun.assignedInstances(of: instance)
                     if held.contains(where: { $0.isCompleted && $0.component.runsLike(component) }) { continue }
                     instances.append((instance, component))
                 }

@@ -38,7 +38,7 @@ public struct OrganisationStatus: Codable, Sendable {
         routes = inventory.hosts.routeCount(of: name)
         assemblies = dryRun.usage(of: name).inOrder.map { assembly, usage in
             let instances = dryRun.view.assemblies[assembly]?.assignments.keys.sorted() ?? []
-            let needed = instances.flatMap(dryRun.holdings).filter { !$0.isCompleted }
+            let needed = instances.flatMap(dryRun.assignedInstances).filter { !$0.isCompleted }
                 .flatMap { $0.component.neededPermissions(assembly: assembly) }.map(\.permission)
             let lacking = Permissions(needed.filter { !rules.permissions.allows($0) })
             let routes = inventory.hosts.claims[assembly]?.addresses.count ?? 0

@@ -33,7 +33,7 @@ extension LaunchStore {
             if undoing == nil { try inventory.ownBackups[named]?.require(reaching: replay.upTo, of: title) }
             let dryRun = inventory.dryRun
             var orders = try inventory.orders(for: replay, undoing: undoing, of: component, in: name, dryRun)
-            let serving = orders.keys.sorted().flatMap(dryRun.holdings).first {
+            let serving = orders.keys.sorted().flatMap(dryRun.assignedInstances).first {
                 $0.isUp && (component.primary == nil || $0.latest?.isPrimary == true)
             }
             let returnsTo = mayReturn && component.isUndoable ? serving?.node : nil
@@ -101,7 +101,7 @@ extension Inventory {
         }
         var orders: [InstanceID: MoveOrder] = [:]
         for instance in instances {
-            let held = dryRun.holdings(of: instance)
+            let held = dryRun.assignedInstances(of: instance)
             if held.count > 1 { throw conflict(instance, "is being replaced; restore when that is done") }
             if held.first?.hasEnded == true, undoing == nil {
                 throw conflict(instance, "has ended; run megam start \(name) first")

@@ -50,7 +50,7 @@ extension AssemblyPlanning {
     /// not watch `/app/`, where components write as much as they like.
     mutating func publishEndpoints() {
         var names: Set<String> = []
-        for component in goal.specification.components + roster.holdings.values.joined().map(\.component) {
+        for component in goal.specification.components + roster.assignedInstances.values.joined().map(\.component) {
             if component.ports?.isEmpty == false { names.insert(component.name) }
             names.formUnion(component.binds?.filter { $0.ownProvider != nil }.map(\.component) ?? [])
         }

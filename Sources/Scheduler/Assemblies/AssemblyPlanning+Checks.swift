@@ -13,7 +13,7 @@ extension AssemblyPlanning {
                 && (component.health != nil || component.container != nil)
             return applies && goal.triesNewRuns && !goal.isRestoring && decidesUpdate(assigned) ? true : nil
         }
-        let outdated = roster.holdings.values.joined().filter { $0.assignment.provesRoutes != wanted(for: $0) }
+        let outdated = roster.assignedInstances.values.joined().filter { $0.assignment.provesRoutes != wanted(for: $0) }
         for assigned in outdated.sorted(by: { ($0.instance, $0.node) < ($1.instance, $1.node) }) {
             let proves = wanted(for: assigned)
             roster.change(assigned) { $0.assignment.provesRoutes = proves }
@@ -28,7 +28,7 @@ extension AssemblyPlanning {
             doubted.contains(assigned.instance.component) ? true : nil
         }
         // A component that the revision has dropped keeps its mark until it has stopped.
-        let outdated = roster.holdings.values.joined().filter {
+        let outdated = roster.assignedInstances.values.joined().filter {
             $0.assignment.doubtsImageCheck != wanted(for: $0) && goal.components[$0.instance.component] != nil
         }
         for assigned in outdated.sorted(by: { $0.instance < $1.instance }) {

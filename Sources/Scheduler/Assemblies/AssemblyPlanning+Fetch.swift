@@ -38,9 +38,10 @@ extension AssemblyPlanning {
     private func fetches(before instance: InstanceID) -> [Fetch] {
         guard let moves = goal.wanted.moves, let own = moves["\(instance)"], own.seed != nil else { return [] }
         let sharers = moves.filter { own.groupSince != nil && $0.value.groupSince == own.groupSince }.keys
-        return Set(sharers.compactMap { InstanceID($0) } + [instance]).sorted().flatMap(view.holdings).compactMap {
-            holding in fetchOrder(for: holding).map { (holding, $0) }
-        }
+        return Set(sharers.compactMap { InstanceID($0) } + [instance]).sorted().flatMap(view.assignedInstances)
+            .compactMap {
+                holding in fetchOrder(for: holding).map { (holding, $0) }
+            }
     }
 
     /// Returns the preflight that must pass before a restore ends this assignment; nil if it has no run to protect.

@@ -4,7 +4,7 @@ import LaunchModel
 extension AssemblyPlanning {
     /// Brings the login of every assignment up to date.
     mutating func passOnLogins() {
-        let outdated = roster.holdings.values.joined().filter {
+        let outdated = roster.assignedInstances.values.joined().filter {
             $0.assignment.registryLogin != allowance.logins?.login(for: $0.component)
         }
         for assigned in outdated.sorted(by: { $0.instance < $1.instance }) {

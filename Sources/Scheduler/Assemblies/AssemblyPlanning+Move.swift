@@ -142,7 +142,7 @@ extension AssemblyPlanning {
     /// Whether another instance is moving. A move that ends in this round counts too, because the placement includes its old
     /// assignment until the next round.
     private func isAnotherOnItsWay(than instance: InstanceID) -> Bool {
-        roster.holdings.contains { other, held in
+        roster.assignedInstances.contains { other, held in
             other != instance
                 && (view.assignments[other]?.count ?? 0 > 1
                     || held.contains { $0.token == 0 || $0.notes.isWithdrawn == true })

@@ -22,12 +22,12 @@ extension AssemblyPlanning {
 
     private var nameRecord: NameRecord? {
         let wanted = goal.specification.components
-        let held = roster.holdings.values.joined()
+        let held = roster.assignedInstances.values.joined()
         guard wanted.contains(where: { $0.hasNames == true }) || held.contains(where: { $0.component.hasNames == true })
         else { return nil }
         let crosses = wanted.contains { $0.crossesNetworks == true }
         let isSeparated = !crosses && goal.specification.separatedPair != nil
-        let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
+        let instances = Dictionary(grouping: roster.assignedInstances.keys.sorted(), by: \.component)
         let components = Set(instances.keys).union(wanted.map(\.name)).sorted().flatMap {
             name -> [NameRecord.Component] in
             let runs = instances[name, default: []].map {

@@ -43,7 +43,7 @@ extension AssemblyPlanning {
             return Guests(
                 organisations: organisations, ports: goal.components[assigned.instance.component]?.offeredPorts ?? [])
         }
-        let outdated = roster.holdings.values.joined().filter { $0.assignment.guests != wanted(for: $0) }
+        let outdated = roster.assignedInstances.values.joined().filter { $0.assignment.guests != wanted(for: $0) }
         for assigned in outdated.sorted(by: { $0.instance < $1.instance }) {
             let guests = wanted(for: assigned)
             roster.change(assigned) { $0.assignment.guests = guests }

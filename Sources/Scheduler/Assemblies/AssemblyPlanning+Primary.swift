@@ -137,7 +137,7 @@ extension AssemblyPlanning {
 extension Roster {
     /// Returns the assignments of a component, in no order.
     func runs(of component: String) -> [AssignedInstance] {
-        holdings.filter { $0.key.component == component }.flatMap(\.value)
+        assignedInstances.filter { $0.key.component == component }.flatMap(\.value)
     }
 
     func primary(of component: String) -> AssignedInstance? { runs(of: component).primary }
@@ -181,7 +181,7 @@ extension AssignedInstance {
     package func hasCopyElsewhere(in cluster: ClusterView, without lost: Set<String> = []) -> Bool {
         guard component.hasCopies, let assembly = cluster.assemblies[instance.assembly] else { return false }
         let others = assembly.assignments.keys.filter { $0.component == instance.component && $0 != instance }
-            .flatMap(assembly.holdings)
+            .flatMap(assembly.assignedInstances)
         return !others.contains { lost.contains($0.node) }
             && others.contains { $0.isServing && cluster.alive[$0.node] != nil }
     }

@@ -77,7 +77,7 @@ extension AssemblyPlanning {
     mutating func lateStartOfLaunch() -> Cause? {
         guard goal.number == 1, goal.settled == nil else { return nil }
         var late: Cause?
-        for assigned in roster.holdings.inOrder.flatMap(\.value) where !assigned.isJob {
+        for assigned in roster.assignedInstances.inOrder.flatMap(\.value) where !assigned.isJob {
             guard let report = assigned.report, report.state == .starting, report.pid != nil,
                 let start = report.startedAt
             else { continue }

@@ -40,7 +40,7 @@ extension AssemblyPlanning {
         guard rule.lingerMilliseconds == UpdateRule().lingerMilliseconds else { return rule.lingerMilliseconds }
         let isAlone =
             assigned.instance.index == 0 && roster[assigned.instance].count == 1
-            && !roster.holdings.keys.contains { $0.component == assigned.instance.component && $0.index > 0 }
+            && !roster.assignedInstances.keys.contains { $0.component == assigned.instance.component && $0.index > 0 }
         return isAlone ? 0 : rule.lingerMilliseconds
     }
 

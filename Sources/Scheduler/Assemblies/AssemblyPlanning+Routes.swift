@@ -27,7 +27,7 @@ extension AssemblyPlanning {
 
     private func targets(of component: ComponentSpecification) -> [PublishedRoutes.Target] {
         guard let routes = component.routes?.map(withoutPlaceholder) else { return [] }
-        let instances = roster.holdings.keys.filter { $0.component == component.name }.sorted()
+        let instances = roster.assignedInstances.keys.filter { $0.component == component.name }.sorted()
         let roles = Roles(instances.map { roster[$0] })
         // A run without a report keeps its place in the routes, unless another one is the primary.
         let runs =

@@ -55,7 +55,7 @@ extension AssemblyPlanning {
     mutating func passOnPermissions() {
         guard let permissions = allowance.permissions else { return }
         let organisation = allowance.organisation
-        for assigned in roster.holdings.inOrder.flatMap(\.value) {
+        for assigned in roster.assignedInstances.inOrder.flatMap(\.value) {
             if assigned.assignment.permissions != permissions || assigned.assignment.organisation != organisation {
                 roster.change(assigned) {
                     $0.assignment.permissions = permissions

@@ -246,7 +246,8 @@ extension AssemblyPlanning {
     // MARK: Instances that are no longer wanted
 
     var surplus: [InstanceID] {
-        roster.holdings.filter { !goal.wants($0.key) && !$0.value.contains(where: \.isScheduled) }.keys.sorted()
+        roster.assignedInstances.filter { !goal.wants($0.key) && !$0.value.contains(where: \.isScheduled) }.keys
+            .sorted()
     }
 
     /// Removes the surplus instances last in an update, because old runs may still use them and a rollback may need them.

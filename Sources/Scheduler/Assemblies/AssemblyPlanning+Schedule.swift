@@ -57,7 +57,8 @@ extension AssemblyPlanning {
         }
         guard book.record != stored else { return }
         // The run's report goes with its assignment, so only the event keeps the end of its log.
-        let lastLines = view.holdings(of: instance).first?.latest?.lastEnd?.lastLines?.suffix(5).map(\.shortened)
+        let lastLines = view.assignedInstances(of: instance).first?.latest?.lastEnd?.lastLines?.suffix(5).map(
+            \.shortened)
         roster.attach(to: instance) { [book] edit in
             edit.amendments.append(.schedule(job.name, book.record))
             for case var cause? in book.news.map({ $0.cause(for: instance) }) {

@@ -41,7 +41,7 @@ extension AssemblyPlanning {
             let more = stuck.count - 1
             let cause =
                 more == 0 ? first.cause : Cause.severalStuck(count: more, total: all.count, because: first.cause)
-            var outcome = Outcome(roster.holdings.isEmpty ? .preerror : .posterror, reason: cause)
+            var outcome = Outcome(roster.assignedInstances.isEmpty ? .preerror : .posterror, reason: cause)
             if draft.old != outcome.state { outcome.emit(outcome.state, cause, first.instance, first.node) }
             return outcome
         }

@@ -6,7 +6,7 @@ extension AssemblyPlanning {
         dropFormerSchedules()
         followSchedules()
         let needed = view.neededComponents(alive: nodes.alive)
-        let running = roster.holdings.inOrder.flatMap(\.value).filter(\.assignment.run)
+        let running = roster.assignedInstances.inOrder.flatMap(\.value).filter(\.assignment.run)
         let isStopping =
             !running.isEmpty || view.reports.values.joined().contains { $0.value.value?.state.isLive == true }
         for assigned in running where !needed.contains(assigned.instance.component) {
@@ -19,11 +19,11 @@ extension AssemblyPlanning {
         draft.unpublish(except: needed)
         draft.edits += roster.edits
 
-        let wasPlaced = !roster.holdings.isEmpty || goal.settled != nil
+        let wasPlaced = !roster.assignedInstances.isEmpty || goal.settled != nil
         var outcome = Outcome(isStopping ? .stopping : .stopped)
         outcome.isStateFirst = true
         if draft.old != .stopping, isStopping || (wasPlaced && draft.old != .stopped) {
-            outcome.emit(.stopping, Cause.stopping(count: roster.holdings.count))
+            outcome.emit(.stopping, Cause.stopping(count: roster.assignedInstances.count))
         }
         if !isStopping, draft.old != .stopped {
             outcome.emit(.stopped, wasPlaced ? Cause.stopped : Cause.neverPlaced)
@@ -33,7 +33,7 @@ extension AssemblyPlanning {
 
     /// A stopped instance keeps one place, and gives way to a drain. Its update waits for the next start.
     private mutating func tidyPlaces() {
-        for (instance, held) in roster.holdings.inOrder {
+        for (instance, held) in roster.assignedInstances.inOrder {
             guard goal.wants(instance), let component = goal.components[instance.component] else {
                 dismiss(instance)
                 continue

@@ -38,7 +38,7 @@ extension AssemblyPlanning {
         draft.sumUpUnrest(outcome)
         var told: [String: Timestamp] = [:]
         var failedComponents: Set<String> = []
-        for assigned in roster.holdings.inOrder.flatMap(\.value) {
+        for assigned in roster.assignedInstances.inOrder.flatMap(\.value) {
             for kind in Incident.allCases {
                 let key = "\(assigned.instance)@\(assigned.token) \(kind.rawValue)"
                 told[key] = draft.notes.told?[key]

@@ -5,7 +5,7 @@ extension AssemblyPlanning {
     /// A rollback runs no job again. The job takes the restored component, so that later revisions see no difference.
     mutating func keepJobsCompleted() {
         guard goal.isRestoring else { return }
-        for assigned in roster.holdings.inOrder.flatMap(\.value) where goal.isOutdated(assigned) {
+        for assigned in roster.assignedInstances.inOrder.flatMap(\.value) where goal.isOutdated(assigned) {
             guard let component = goal.components[assigned.instance.component], component.restart.when != .always,
                 directory.completion(of: assigned) != nil
             else { continue }

@@ -28,7 +28,7 @@ extension AssemblyPlanning {
                 shared.flatMap(view.places).max { $0 < $1 } ?? group.members.flatMap(view.volumes).max { $0 < $1 }
             for (instance, _) in group.members where goal.wants(instance) {
                 guard let order = goal.wanted.moves?["\(instance)"], let since = order.groupSince else { continue }
-                let held = view.holdings(of: instance)
+                let held = view.assignedInstances(of: instance)
                 let isBehind =
                     held.isEmpty
                     ? group.newest?.token ?? 0 <= since : held.contains { $0.token == order.token && !$0.isCompleted }
@@ -105,7 +105,7 @@ extension AssemblyPlanning {
         guard component.hasVolumes, component.sharesVolumes || goal.isUpdating else { return nil }
         let own = Set(component.volumeIDs(of: assigned.instance))
         // A database must not run twice on its files, under its former name and its new one.
-        let leaving = roster.holdings.filter { other, held in
+        let leaving = roster.assignedInstances.filter { other, held in
             let kept = goal.wants(other) ? goal.components[other.component]?.volumeIDs(of: other) ?? [] : []
             return other != assigned.instance
                 && held.contains { one in

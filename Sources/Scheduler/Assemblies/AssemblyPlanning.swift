@@ -99,7 +99,7 @@ struct AssemblyPlanning {
     }
 
     private mutating func run() -> Outcome {
-        if roster.holdings.isEmpty, goal.settled == nil, var outcome = placeAll() {
+        if roster.assignedInstances.isEmpty, goal.settled == nil, var outcome = placeAll() {
             emitHealth(&outcome)
             return outcome
         }

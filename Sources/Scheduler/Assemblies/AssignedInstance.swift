@@ -95,14 +95,15 @@ extension Report {
 
 extension AssemblyView {
     /// Returns an instance's assignments, the oldest first.
-    package func holdings(of instance: InstanceID) -> [AssignedInstance] {
+    package func assignedInstances(of instance: InstanceID) -> [AssignedInstance] {
         (assignments[instance] ?? [:]).keys.compactMap { holding(of: instance, on: $0) }.sorted { $0.token < $1.token }
     }
 
     /// The backups that its components report, by their first instances.
     package var ownBackups: [InstanceID: OwnBackups] {
         OwnBackups.among(
-            assignments.keys.flatMap(holdings).compactMap { assigned in assigned.latest.map { (assigned.instance, $0) }
+            assignments.keys.flatMap(assignedInstances).compactMap { assigned in
+                assigned.latest.map { (assigned.instance, $0) }
             })
     }
 

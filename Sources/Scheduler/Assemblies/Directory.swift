@@ -24,9 +24,9 @@ struct Directory {
         self.nodes = nodes
         self.goal = goal
         self.partners = partners
-        for instance in roster.holdings.keys { members[instance.component, default: []].insert(instance) }
+        for instance in roster.assignedInstances.keys { members[instance.component, default: []].insert(instance) }
         for component in members.keys { refresh(component, from: roster) }
-        let consumers = roster.holdings.values.joined().filter { $0.component.binds != nil }
+        let consumers = roster.assignedInstances.values.joined().filter { $0.component.binds != nil }
             .sorted { ($0.modRevision, $0.instance) < ($1.modRevision, $1.instance) }
         for assigned in consumers { handedOut.merge(assigned.assignment.bound ?? [:]) { _, later in later } }
         for assigned in consumers where assigned.assignment.run && assigned.latest?.state == .running {
@@ -49,7 +49,7 @@ struct Directory {
 
     /// Finds the endpoints of one component of any assembly.
     static func endpoints(of component: String, in roster: Roster, nodes: NodesNow) -> Endpoints {
-        let instances = roster.holdings.keys.filter { $0.component == component }.sorted()
+        let instances = roster.assignedInstances.keys.filter { $0.component == component }.sorted()
         return endpoints(among: Roles(instances.map { roster[$0] }).leading, nodes: nodes)
     }
 

@@ -41,7 +41,10 @@ struct Removal {
     /// Returns the assignment if its component has an archive and its run has not exited yet. The assignment must stay until
     /// then: the run uploads its last files while it shuts down, and has access only while it is assigned.
     private func archivingRun(of instance: InstanceID, key: String) -> (StoreEntry<Assignment>, AssignedInstance)? {
-        guard let assigned = view.holdings(of: instance).first(where: { Keys.assignment($0.node, instance) == key }),
+        guard
+            let assigned = view.assignedInstances(of: instance).first(where: {
+                Keys.assignment($0.node, instance) == key
+            }),
             assigned.component.hasArchive, nodes.alive.contains(assigned.node),
             assigned.assignment.run || assigned.latest?.state.isLive == true
         else { return nil }

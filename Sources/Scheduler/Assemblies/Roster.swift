@@ -7,7 +7,7 @@ struct Roster {
     private let view: AssemblyView
     private let stored: [InstanceID: [AssignedInstance]]
     /// Each instance's assignments, oldest first.
-    private(set) var holdings: [InstanceID: [AssignedInstance]] = [:]
+    private(set) var assignedInstances: [InstanceID: [AssignedInstance]] = [:]
     /// The edits that remove assignments of other launches and unreadable ones.
     private(set) var strays: [InstanceID: Edit] = [:]
     /// The events and orders that go with an instance's change.
@@ -29,33 +29,35 @@ struct Roster {
                     continue
                 }
                 if !alive.contains(node), assigned.latest?.isFinal != true { assigned.latest = nil }
-                holdings[instance, default: []].append(assigned)
+                assignedInstances[instance, default: []].append(assigned)
             }
-            holdings[instance]?.sort { $0.token < $1.token }
+            assignedInstances[instance]?.sort { $0.token < $1.token }
         }
-        stored = holdings
+        stored = assignedInstances
     }
 
-    subscript(instance: InstanceID) -> [AssignedInstance] { holdings[instance] ?? [] }
+    subscript(instance: InstanceID) -> [AssignedInstance] { assignedInstances[instance] ?? [] }
 
     /// Whether the store has no assignment of the instance, and this step has made none.
-    func isUnassigned(_ instance: InstanceID) -> Bool { view.assignments[instance] == nil && holdings[instance] == nil }
+    func isUnassigned(_ instance: InstanceID) -> Bool {
+        view.assignments[instance] == nil && assignedInstances[instance] == nil
+    }
 
     mutating func add(_ assigned: AssignedInstance) {
         attach(to: assigned.instance) { _ in }
-        holdings[assigned.instance, default: []].append(assigned)
+        assignedInstances[assigned.instance, default: []].append(assigned)
     }
 
     mutating func change(_ assigned: AssignedInstance, _ change: (inout AssignedInstance) -> Void) {
         guard let index = self[assigned.instance].firstIndex(where: { $0.node == assigned.node }) else { return }
         attach(to: assigned.instance) { _ in }
-        change(&holdings[assigned.instance, default: []][index])
+        change(&assignedInstances[assigned.instance, default: []][index])
     }
 
     mutating func remove(_ assigned: AssignedInstance) {
         attach(to: assigned.instance) { _ in }
         let rest = self[assigned.instance].filter { $0.node != assigned.node }
-        holdings[assigned.instance] = rest.isEmpty ? nil : rest
+        assignedInstances[assigned.instance] = rest.isEmpty ? nil : rest
     }
 
     /// Adds something to the edit of an instance.

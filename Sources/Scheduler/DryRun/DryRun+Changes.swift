@@ -65,10 +65,12 @@ extension DryRun {
             }
         }
         for instance in Set(old?.assignments.map(\.key) ?? []).subtracting(goal.instances) {
-            if components[instance.component]?.schedule != nil, holdings(of: instance).contains(where: \.isScheduled) {
+            if components[instance.component]?.schedule != nil,
+                assignedInstances(of: instance).contains(where: \.isScheduled)
+            {
                 continue
             }
-            fates.append(Fate(instance: instance, action: .remove, from: holdings(of: instance).last?.node))
+            fates.append(Fate(instance: instance, action: .remove, from: assignedInstances(of: instance).last?.node))
         }
         for job in file.components where job.count > 0 {
             guard let schedule = job.schedule else { continue }
@@ -80,7 +82,7 @@ extension DryRun {
         }
         let changing = Set(fates.filter { $0.action != .keep }.map(\.instance.component))
         for (index, fate) in fates.enumerated() where fate.action == .keep && fate.cause == nil {
-            guard holdings(of: fate.instance).first?.isCompleted == false else { continue }
+            guard assignedInstances(of: fate.instance).first?.isCompleted == false else { continue }
             let bound = components[fate.instance.component]?.restartingBindings.first(where: changing.contains)
             fates[index].cause = bound.map { Cause.mayRebind(component: $0) }
         }
@@ -92,10 +94,10 @@ extension DryRun {
         of instance: InstanceID, as component: ComponentSpecification, in end: DryRun, _ events: [Cause],
         _ findings: Findings
     ) -> Fate {
-        let held = holdings(of: instance)
+        let held = assignedInstances(of: instance)
         let old = held.first { $0.component.runsLike(component) } ?? held.first
         var fate = Fate(instance: instance, action: .blocked, from: old?.node)
-        guard let new = end.holdings(of: instance).last(where: { $0.component.runsLike(component) }) else {
+        guard let new = end.assignedInstances(of: instance).last(where: { $0.component.runsLike(component) }) else {
             let first = findings.refusals.min { $0.key < $1.key }?.value
             fate.cause =
                 findings.refusals[instance] ?? findings.blockers[instance]
@@ -134,11 +136,13 @@ extension DryRun {
         return tenants(of: node).sorted().flatMap { name -> [Fate] in
             let findings = end.findings(of: name)
             return (view.assemblies[name]?.assignments.keys.sorted() ?? []).compactMap { instance in
-                guard holdings(of: instance).contains(where: { $0.node == node && !$0.hasEnded }) else { return nil }
-                if let run = holdings(of: instance).first(where: \.isScheduled) {
+                guard assignedInstances(of: instance).contains(where: { $0.node == node && !$0.hasEnded }) else {
+                    return nil
+                }
+                if let run = assignedInstances(of: instance).first(where: \.isScheduled) {
                     return Fate(instance: instance, action: .blocked, from: node, cause: run.runsOnlyOnce)
                 }
-                let after = end.holdings(of: instance)
+                let after = end.assignedInstances(of: instance)
                 let blocker = findings.blockers[instance] ?? findings.refusals[instance]
                 guard let blocker, after.contains(where: { $0.node == node }) else {
                     return Fate(instance: instance, action: .move, from: node, to: after.last?.node)

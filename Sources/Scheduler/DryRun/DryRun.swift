@@ -48,8 +48,8 @@ package struct DryRun: Sendable {
     package func usage(of organisation: String) -> [String: Usage] { ledger.usage(of: organisation) }
 
     /// Returns an instance's assignments, the oldest first.
-    package func holdings(of instance: InstanceID) -> [AssignedInstance] {
-        view.assemblies[instance.assembly]?.holdings(of: instance) ?? []
+    package func assignedInstances(of instance: InstanceID) -> [AssignedInstance] {
+        view.assemblies[instance.assembly]?.assignedInstances(of: instance) ?? []
     }
 
     /// Plans one round for an assembly, and returns its reasons in place of its step.

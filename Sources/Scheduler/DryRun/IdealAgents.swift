@@ -30,7 +30,7 @@ struct IdealAgents {
                     changes.append((Preflight.ID(instance, on: node).key, .put(order.json, createRevision: 1)))
                 }
             }
-            let assignedInstances = assembly.assignments.keys.flatMap(assembly.holdings)
+            let assignedInstances = assembly.assignments.keys.flatMap(assembly.assignedInstances)
             // A further instance of a component that has completed before will complete too.
             let jobs = Set(assignedInstances.filter { $0.isJob || $0.isCompleted }.map(\.instance.component))
             for assigned in assignedInstances where view.alive[assigned.node] != nil {
@@ -52,7 +52,7 @@ struct IdealAgents {
     private func elections(in view: ClusterView) -> [(key: String, change: ClusterView.Change)] {
         var changes: [(key: String, change: ClusterView.Change)] = []
         for assembly in assemblies.compactMap({ view.assemblies[$0] }) {
-            let candidates = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter {
+            let candidates = assembly.assignments.keys.sorted().flatMap(assembly.assignedInstances).filter {
                 $0.component.primary != nil && $0.isServing && view.alive[$0.node] != nil
             }
             for runs in Dictionary(grouping: candidates, by: \.instance.component).values {

@@ -31,7 +31,7 @@ package struct LossSimulation: Sendable {
     }
 
     /// Returns the assignments of some nodes that have not ended, in the order of their instances.
-    package func holdings(on nodes: Set<String>) -> [AssignedInstance] {
+    package func assignedInstances(on nodes: Set<String>) -> [AssignedInstance] {
         nodes.flatMap { node in
             (instances[node] ?? []).compactMap { view.assemblies[$0.assembly]?.holding(of: $0, on: node) }
         }.filter { !$0.hasEnded }.sorted { ($0.instance, $0.node) < ($1.instance, $1.node) }
@@ -40,7 +40,7 @@ package struct LossSimulation: Sendable {
     /// Ends the nodes' leases, and lets the planner work until nothing more happens.
     package func play(lossOf nodes: Set<String>) -> Aftermath {
         var start = view
-        let (revision, lost) = (view.revision + 1, holdings(on: nodes))
+        let (revision, lost) = (view.revision + 1, assignedInstances(on: nodes))
         for node in nodes { start.apply(Keys.alive(node), .delete, at: revision) }
         for assigned in lost { start.apply(Keys.report(assigned.node, assigned.instance), .delete, at: revision) }
         start.advance(to: revision)

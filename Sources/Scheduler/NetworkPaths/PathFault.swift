@@ -72,7 +72,9 @@ extension ClusterView {
     private func fault(_ result: PathResult, seenBy tester: String) -> PathFault? {
         let path = result.way
         let assembly = path.instance.flatMap { assemblies[$0.assembly] }
-        let run = path.instance.flatMap { assembly?.holdings(of: $0) }?.first { $0.token == path.token && $0.isServing }
+        let run = path.instance.flatMap { assembly?.assignedInstances(of: $0) }?.first {
+            $0.token == path.token && $0.isServing
+        }
         var isDoor: Bool { nodes[tester]?.value.map { admissions.checked($0, of: tester).isDoor } ?? false }
         var peer = path.peer
         let counts: Bool
@@ -82,7 +84,7 @@ extension ClusterView {
         case .port: (counts, peer) = (run?.node == tester, nil)
         case .name:
             let targets = (assembly?.assignments.keys.filter { $0.component == path.name } ?? [])
-                .flatMap { assembly?.holdings(of: $0) ?? [] }
+                .flatMap { assembly?.assignedInstances(of: $0) ?? [] }
             counts =
                 run?.node == tester && targets.contains { $0.isServing && (path.peer == nil || $0.node == path.peer) }
         // An agent that has started again may have another port.

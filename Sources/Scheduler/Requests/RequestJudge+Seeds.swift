@@ -43,7 +43,7 @@ extension RequestJudge {
         let sharers = (goal.wanted.moves ?? [:]).filter { $0.value.groupSince == since }.keys.compactMap {
             InstanceID($0)
         }
-        let unfilled = sharers.sorted().flatMap(view.holdings).first {
+        let unfilled = sharers.sorted().flatMap(view.assignedInstances).first {
             $0.assignment.run && $0.assignment.seed != nil && $0.latest?.startedAt == nil && !$0.hasEnded
         }
         return unfilled.map { assigned in assigned.fault.map { .blocked($0) } ?? .working(Cause.starting(of: assigned))
@@ -56,14 +56,14 @@ extension RequestJudge {
         let restored = view.assignments.keys.filter {
             order.seed?.replay == nil ? $0 == instance : $0.first == instance
         }
-        return restored.flatMap(view.holdings).contains {
+        return restored.flatMap(view.assignedInstances).contains {
             $0.token > order.groupSince ?? order.token && $0.servesRestore
         }
     }
 
     private func mayReturn(_ instance: InstanceID, after order: MoveOrder) -> Bool {
         guard order.returnsTo != nil, !hasServed(instance, after: order) else { return false }
-        let assignedInstances: [AssignedInstance] = view.holdings(of: instance)
+        let assignedInstances: [AssignedInstance] = view.assignedInstances(of: instance)
         if let since = order.groupSince {
             // No instance of the group is stopped until all backups are fetched, so before that there is nothing to undo.
             return !view.preflights.values.joined().compactMap(\.value.value).contains {

@@ -79,7 +79,7 @@ struct RequestJudge {
     private func replay(in component: String, since: Int64, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
         if outcome.state == .stopped { return .ended(.done, Cause.stopped) }
         let instances = goal.components[component]?.instances(of: goal.specification.name) ?? []
-        let new = instances.flatMap(view.holdings).filter { $0.token > since }
+        let new = instances.flatMap(view.assignedInstances).filter { $0.token > since }
         let faults = new.compactMap(\.fault)
         if let fault = faults.first(where: { $0.kind != .unhealthy }) { return .ended(.failed, fault) }
         if let first = new.first, new.count == instances.count, new.allSatisfy(\.isUp),

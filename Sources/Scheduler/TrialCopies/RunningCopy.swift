@@ -28,7 +28,7 @@ struct RunningCopy {
     let specification: AssemblySpecification
     let sighting: TrialObservation
 
-    var holdings: [AssignedInstance] { view.assignments.keys.sorted().flatMap(view.holdings) }
+    var assignedInstances: [AssignedInstance] { view.assignments.keys.sorted().flatMap(view.assignedInstances) }
 
     /// Whether its present revision reads the original's archive.
     var isRestoring: Bool { specification.components.contains(where: \.hasArchive) }
@@ -51,9 +51,9 @@ struct RunningCopy {
     }
 
     var troubles: [Trouble] {
-        let found = holdings.compactMap { trouble(of: $0) }
+        let found = assignedInstances.compactMap { trouble(of: $0) }
         // The fault of an instance has been judged above.
-        guard found.isEmpty, holdings.allSatisfy({ $0.fault == nil }), let state,
+        guard found.isEmpty, assignedInstances.allSatisfy({ $0.fault == nil }), let state,
             state.state == .preerror || state.state == .posterror
         else { return found }
         let text = Cause.of(state.reason, stored: state.cause)?.fact ?? "it cannot run"
@@ -65,7 +65,7 @@ struct RunningCopy {
     /// Whether an instance still restores its data, or starts on it. The others may fail for lack of it.
     var isStartingOnData: Bool {
         let seeded = seededComponents
-        return holdings.contains { (holding: AssignedInstance) -> Bool in
+        return assignedInstances.contains { (holding: AssignedInstance) -> Bool in
             guard seeded.contains(holding.instance.component), holding.assignment.run else { return false }
             return !holding.isSatisfied && trouble(of: holding) == nil
         }
@@ -81,7 +81,7 @@ struct RunningCopy {
     func lastLines(of instance: InstanceID, since time: Timestamp) -> [String]? {
         let logged = view.loggedEnds[instance]
         let fromEvent: [String]? = logged.flatMap { $0.time >= time ? $0.lines : nil }
-        return view.holdings(of: instance).last?.latest?.lastEnd?.lastLines ?? fromEvent
+        return view.assignedInstances(of: instance).last?.latest?.lastEnd?.lastLines ?? fromEvent
     }
 
     /// Whether a component counts as running only after a health check, of its own or of its image.
@@ -89,14 +89,16 @@ struct RunningCopy {
     /// A job completes without passing one, and so does a worker that has its web server's image.
     func hasCheck(_ component: ComponentSpecification) -> Bool {
         let first = InstanceID(assembly: name, component: component.name, index: 0)
-        guard let assigned = view.holdings(of: first).last, !assigned.isJob, !assigned.isCompleted else { return false }
+        guard let assigned = view.assignedInstances(of: first).last, !assigned.isJob, !assigned.isCompleted else {
+            return false
+        }
         if component.health != nil { return true }
         return assigned.assignment.doubtsImageCheck != true && sighting.imageChecks?.contains(first) == true
     }
 
     /// Whether a health check tests the present revision. That of an unchanged database passes on any schema.
     var checksRelease: Bool {
-        let services: [AssignedInstance] = holdings.filter { !$0.isJob && !$0.isCompleted }
+        let services: [AssignedInstance] = assignedInstances.filter { !$0.isJob && !$0.isCompleted }
         let replaced: [AssignedInstance] = services.filter { $0.notes.introduced == specification.revisionNumber }
         guard replaced.isEmpty else { return replaced.contains { hasCheck($0.component) } }
         let seeded = seededComponents
@@ -109,7 +111,7 @@ struct RunningCopy {
     /// The time in which the services that the present revision has left running would notice a harmful migration.
     var noticeMilliseconds: Int64 {
         var longest: Int64 = 0
-        for assigned in holdings where assigned.notes.introduced != specification.revisionNumber {
+        for assigned in assignedInstances where assigned.notes.introduced != specification.revisionNumber {
             guard hasCheck(assigned.component) else { continue }
             guard let check = assigned.component.health else { return Self.longestNoticeMilliseconds }
             let interval: Int64 = min(check.intervalMilliseconds, Self.longestNoticeMilliseconds)
@@ -155,7 +157,7 @@ struct RunningCopy {
     /// Whether another instance has begun to run on its restored data after a time of the copy's node.
     private func hasDataCome(after time: Timestamp, beside own: AssignedInstance) -> Bool {
         let seeded = seededComponents
-        return holdings.contains { (other: AssignedInstance) -> Bool in
+        return assignedInstances.contains { (other: AssignedInstance) -> Bool in
             guard other.instance != own.instance, seeded.contains(other.instance.component), other.isSatisfied,
                 let since = other.report?.since
             else { return false }

@@ -34,7 +34,7 @@ struct TrialCapacity {
         holders = byAge.filter { $0.purpose != .preview } + byAge.filter { $0.purpose == .preview }
         guard trials.contains(where: { $0.removedAt == nil }) else { return }
         for (name, assembly) in view.assemblies where TrialID(ofAssembly: name) == nil {
-            for assigned in assembly.assignments.keys.flatMap(assembly.holdings) where !assigned.isCompleted {
+            for assigned in assembly.assignments.keys.flatMap(assembly.assignedInstances) where !assigned.isCompleted {
                 let usage = Usage(ofInstance: assigned.component.requirements.resources)
                 onNodes[assigned.node, default: Usage()] += usage
                 inOrganisations[assembly.organisation, default: Usage()] += usage

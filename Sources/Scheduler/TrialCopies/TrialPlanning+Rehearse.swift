@@ -120,7 +120,7 @@ extension TrialPlanning {
     /// Adds the times of the runs that a revision has brought. They are noted when seen, because a rollback replaces the reports.
     private func timings(of own: RunningCopy, revision: Int) -> [TrialSummary.Timing]? {
         var timings = findings.timings ?? []
-        for assigned in own.holdings where assigned.notes.introduced == revision {
+        for assigned in own.assignedInstances where assigned.notes.introduced == revision {
             guard let report = assigned.runReport, let start = report.startedAt else { continue }
             let isJob = assigned.isJob || report.state == .completed
             var ended: Timestamp?

@@ -145,7 +145,9 @@ extension TrialPlanning {
             case .unreadable: (kind, text) = (.restoreFailed, "the backup of \(instance) cannot be restored")
             }
             // The agent's report has the details, and follows this observation at once.
-            guard let report = copy.view.holdings(of: instance).last?.latest, report.state == .waiting else { continue }
+            guard let report = copy.view.assignedInstances(of: instance).last?.latest, report.state == .waiting else {
+                continue
+            }
             let details = report.reason.map { ": \($0)" } ?? ""
             // A new backup builds on the damaged files, so it does not fix them.
             let saver = InstanceID(

@@ -10,7 +10,7 @@ final class BuildKitBuild {
 
     private let session: BuilderSession
     private let engine: ContainerEngine
-    private let walled: IsolatedEngine?
+    private let isolatedEngine: IsolatedEngine?
     private let images: BaseImages
     private let frontends: Frontends
     private let keptFolders: KeptFolders
@@ -27,12 +27,12 @@ final class BuildKitBuild {
     private var missingBase: (any Error)?
 
     init(
-        session: BuilderSession, engine: ContainerEngine, walled: IsolatedEngine?, images: BaseImages,
+        session: BuilderSession, engine: ContainerEngine, isolatedEngine: IsolatedEngine?, images: BaseImages,
         frontends: Frontends, keptFolders: KeptFolders, owner: String, log: BuildLog
     ) {
         self.session = session
         self.engine = engine
-        self.walled = walled
+        self.isolatedEngine = isolatedEngine
         self.images = images
         self.frontends = frontends
         self.keptFolders = keptFolders
@@ -123,8 +123,8 @@ final class BuildKitBuild {
         let frontend = ImageName(name)
         var copy: ImageName?
         if frontend.registry == "docker.io", frontend.repository.hasPrefix("docker/dockerfile") {
-            let id = try await frontends.attempt(frontend) { [images, engine, walled, log] in
-                try await images.obtain(frontend, on: engine, walled: walled, pulling: false, log: log)
+            let id = try await frontends.attempt(frontend) { [images, engine, isolatedEngine, log] in
+                try await images.obtain(frontend, on: engine, isolatedEngine: isolatedEngine, pulling: false, log: log)
             }
             if let id { copy = try await self.copy(id, of: frontend, isRenamed: true) }
             if id == nil { log.add("\(name) cannot be pulled, so BuildKit reads the Dockerfile itself\n") }
@@ -139,7 +139,8 @@ final class BuildKitBuild {
     private func copy(_ image: ImageName, for recipe: ImageBuild, isRenamed: Bool) async throws -> ImageName? {
         let id: String
         do {
-            id = try await images.obtain(image, on: engine, walled: walled, pulling: recipe.pulls == true, log: log)
+            id = try await images.obtain(
+                image, on: engine, isolatedEngine: isolatedEngine, pulling: recipe.pulls == true, log: log)
         } catch {
             // With `pull`, an earlier copy in the builder must not stand in.
             if recipe.pulls == true || Task.isCancelled { throw error }

@@ -191,11 +191,13 @@ struct IsolationRules {
             let list = own.map(\.description).joined(separator: ", ")
             return "\(FilterRules.sourcePrefix) { \(list) } \(destination) { \(list) } accept"
         }
-        let walled = tags.map(MACPrefix.init) + [.metadata]
+        let isolatedPrefixes = tags.map(MACPrefix.init) + [.metadata]
         let rules =
             ["ether type arp accept", "tcp flags & (syn | ack) != syn accept", "meta mark & \(Self.flag) != 0 accept"]
             + allowed
-            + rule(over: walled.map(\.description)) { "meta l4proto { tcp, udp } \(destination) \($0) goto crossed" }
+            + rule(over: isolatedPrefixes.map(\.description)) {
+                "meta l4proto { tcp, udp } \(destination) \($0) goto crossed"
+            }
         return [
             .init("crossed", ["update @\(Self.byFrame) { ether saddr . ether daddr }"] + cut(["drop"])),
             .init("walls_forward", hook: "filter hook forward priority -210", rules),

@@ -55,7 +55,7 @@ package final class TrialIsolation: AgentService {
     /// Held while `nft` runs.
     private let installed: Mutex<Installed>
     /// The saved members, for those who must not wait for `nft`.
-    private let walled: Mutex<TrialMembers>
+    private let isolatedMembers: Mutex<TrialMembers>
     private let changes = Wakeup()
 
     private var table: String { "gulp_trial_\(context.data.identity)" }
@@ -73,7 +73,7 @@ package final class TrialIsolation: AgentService {
         messaging = parts.compactMap { $0 as? NodeMessaging }.first
         let saved = (try? readSmallFile(Self.notePath(context))).flatMap { try? TrialMembers(json: $0) }
         installed = Mutex(Installed(saved: saved ?? TrialMembers()))
-        walled = Mutex(saved ?? TrialMembers())
+        isolatedMembers = Mutex(saved ?? TrialMembers())
     }
 
     /// Whether this node can isolate a copy now.
@@ -81,7 +81,7 @@ package final class TrialIsolation: AgentService {
 
     /// The observations for the node's record; nil without any.
     package var report: [String: TrialObservation]? {
-        let found = walled.withLock { $0 }.sightings(restoreFaults: volumes.restoreFaults)
+        let found = isolatedMembers.withLock { $0 }.sightings(restoreFaults: volumes.restoreFaults)
         return found.isEmpty ? nil : found
     }
 
@@ -148,7 +148,7 @@ package final class TrialIsolation: AgentService {
     /// Returns nil unless the run is a preview's. The saved bounds serve while the store does not answer.
     private func readBounds(for run: PreparedRun) async throws -> InternetBounds? {
         guard run.isPreview else { return nil }
-        let known: InternetBounds? = walled.withLock { $0.bounds }
+        let known: InternetBounds? = isolatedMembers.withLock { $0.bounds }
         do {
             return try await InternetBounds.read(context, after: known)
         } catch {
@@ -179,7 +179,7 @@ package final class TrialIsolation: AgentService {
 
     private func exclude(_ run: PreparedRun) async throws {
         let (ports, address) = (run.portsOfNode, run.seat?.address)
-        let known = walled.withLock { $0 }
+        let known = isolatedMembers.withLock { $0 }
         var rest = known
         rest.giveUp(ports, address)
         // A failure to load the isolation rules must not hold up a run that they do not concern.
@@ -197,7 +197,7 @@ package final class TrialIsolation: AgentService {
     package func amend(_ run: inout PreparedRun) throws(AgentError) {
         let instance = run.key.instance
         guard instance.trial != nil else { return }
-        let known: String? = walled.withLock { $0.all[instance]?.macAddress }
+        let known: String? = isolatedMembers.withLock { $0.all[instance]?.macAddress }
         guard let known, known == run.macAddress else {
             throw AgentError("the rules that isolate \(instance) are gone")
         }
@@ -228,7 +228,7 @@ package final class TrialIsolation: AgentService {
     /// Notes whether the isolation rules were lost while no agent ran. It must precede this agent's first load, which hides
     /// that.
     private func checkInheritedIsolation() async throws {
-        let known: TrialMembers = walled.withLock { $0 }
+        let known: TrialMembers = isolatedMembers.withLock { $0 }
         // No container has outlived a reboot.
         guard !known.all.isEmpty, known.boot == Self.boot else { return }
         let isFirst: Bool = try await blocking { self.installed.withLock { $0.script == nil } }
@@ -263,7 +263,7 @@ package final class TrialIsolation: AgentService {
     private func followNodes() async {
         let loop = ControlLoop(to: "follow the nodes for the previews", logger: context.logger)
         await loop.run(first: .after(Self.boundsInterval)) {
-            let known: InternetBounds? = walled.withLock { $0.bounds }
+            let known: InternetBounds? = isolatedMembers.withLock { $0.bounds }
             guard known != nil else { return .after(Self.boundsInterval) }
             let bounds = try await InternetBounds.read(context, after: known)
             if bounds != known { try await blocking { try self.install(bounds) } }
@@ -333,6 +333,6 @@ package final class TrialIsolation: AgentService {
         state.script = script
         if members != state.saved { try replaceFile(path, members.json, isDurable: true) }
         state.saved = members
-        walled.withLock { $0 = members }
+        isolatedMembers.withLock { $0 = members }
     }
 }

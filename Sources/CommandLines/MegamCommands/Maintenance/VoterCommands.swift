@@ -4,7 +4,7 @@ import LaunchModel
 
 /// A command that has a voter run `gulpctl`.
 private protocol VoterCommand: StoreCommand {
-    var errand: StoreTask { get }
+    var storeTask: StoreTask { get }
 }
 
 extension VoterCommand {
@@ -16,9 +16,9 @@ extension VoterCommand {
         options.timeout = max(options.timeout, Self.patience)
         let patient =
             session.gateway == nil ? session : try await Session(options, session.environment, session.console)
-        let answer = try await patient.upkeep.run(errand)
+        let answer = try await patient.upkeep.run(storeTask)
         try session.print(answer) { answer.output.split(separator: "\n").map { printable(String($0)) + "\n" }.joined() }
-        guard errand == .rotateAuthority, let gateway = session.gateway, let authority = answer.authority else {
+        guard storeTask == .rotateAuthority, let gateway = session.gateway, let authority = answer.authority else {
             return
         }
         try await LoginFile(session.environment)?.trust(authority, at: gateway.address)
@@ -51,7 +51,7 @@ struct VoterCommands: ParsableCommand {
 
         @Flag(help: "Admit a voter, which gets all rights in the cluster, and not a worker.") var voter = false
         @OptionGroup var global: GlobalOptions
-        var errand: StoreTask { voter ? .voterURL : .workerURL }
+        var storeTask: StoreTask { voter ? .voterURL : .workerURL }
     }
 
     struct Reclaim: VoterCommand {
@@ -59,20 +59,20 @@ struct VoterCommands: ParsableCommand {
             "reclaim", "Drop the store's history, free its space, and end the alarm of a full store.")
 
         @OptionGroup var global: GlobalOptions
-        var errand: StoreTask { .reclaim }
+        var storeTask: StoreTask { .reclaim }
     }
 
     struct RotateAuthority: VoterCommand {
         static let configuration = command("rotate-authority", "Replace the cluster's authority, without downtime.")
 
         @OptionGroup var global: GlobalOptions
-        var errand: StoreTask { .rotateAuthority }
+        var storeTask: StoreTask { .rotateAuthority }
     }
 
     struct RotateSealingKey: VoterCommand {
         static let configuration = command("rotate-sealing-key", "Seal all secrets with a new key.")
 
         @OptionGroup var global: GlobalOptions
-        var errand: StoreTask { .rotateSealingKey }
+        var storeTask: StoreTask { .rotateSealingKey }
     }
 }

@@ -137,9 +137,9 @@ package actor CertificateManager {
 
     /// Returns whether the records are as they should be. If not, the watch starts the next round.
     private func planAndWrite() async throws -> Bool {
-        for (errand, running) in tasks where running.settings != situation.state.settings?.agreedAt {
+        for (acmeTask, running) in tasks where running.settings != situation.state.settings?.agreedAt {
             running.task.cancel()
-            tasks[errand] = nil
+            tasks[acmeTask] = nil
         }
         situation.running = Set(tasks.keys)
         let before = situation
@@ -150,20 +150,20 @@ package actor CertificateManager {
             isPlanned = false
             return false
         }
-        for errand in plan.recorded where before.outcomes[errand] != nil {
-            if case .issued(let facts) = situation.outcomes.removeValue(forKey: errand) { issued[facts.id] = nil }
+        for acmeTask in plan.recorded where before.outcomes[acmeTask] != nil {
+            if case .issued(let facts) = situation.outcomes.removeValue(forKey: acmeTask) { issued[facts.id] = nil }
         }
         guard let settings = before.state.settings, let key = writer.accountKey else { return plan.isEmpty }
         let account = plan.account ?? before.state.account
         let external = before.state.secrets[HostKeys.externalKey].flatMap { try? SecretText(json: $0) }
         let runner = AcmeTaskRunner(
             settings: settings, key: key, account: account?.url, externalKey: external?.text, environment: environment)
-        for errand in plan.errands {
+        for acmeTask in plan.acmeTasks {
             let task = Task {
-                let result = await runner.run(errand)
-                if !Task.isCancelled { end(errand, result) }
+                let result = await runner.run(acmeTask)
+                if !Task.isCancelled { end(acmeTask, result) }
             }
-            tasks[errand] = (settings.agreedAt, task)
+            tasks[acmeTask] = (settings.agreedAt, task)
         }
         return plan.isEmpty
     }

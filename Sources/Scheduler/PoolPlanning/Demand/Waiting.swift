@@ -64,7 +64,9 @@ struct Waiting {
     /// The planner charges an instance only when it has a node, so it lets any number of waiting ones pass.
     mutating func keep(within quota: Quota, used: inout Usage, dryRun: DryRun) {
         var machines = Set(
-            specification.instances.flatMap(dryRun.holdings).compactMap { Reservation(of: $0.instance, $0.component) })
+            specification.instances.flatMap(dryRun.assignedInstances).compactMap {
+                Reservation(of: $0.instance, $0.component)
+            })
         var total = used
         var allowed: [Instance] = []
         for instance in instances {

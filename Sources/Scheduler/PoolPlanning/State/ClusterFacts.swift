@@ -63,7 +63,7 @@ package struct ClusterFacts: Sendable {
             }
         }
         for (instance, stored) in assembly.assignments {
-            let assignedInstances = assembly.holdings(of: instance)
+            let assignedInstances = assembly.assignedInstances(of: instance)
             for name in stored.keys {
                 // An assignment that cannot be read may run, and may have volumes.
                 let assigned = assignedInstances.first { $0.node == name }

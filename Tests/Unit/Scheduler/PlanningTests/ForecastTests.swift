@@ -113,7 +113,7 @@ private let seeds: UInt64 = isLong ? 200 : 12
         try #require(cluster.lastRequest?.state == (isBlocked ? .failed : .done), "\(fates)")
         guard !isBlocked else { return false }
         for fate in fates {
-            let (old, new) = (before.holdings(of: fate.instance), after.holdings(of: fate.instance))
+            let (old, new) = (before.assignedInstances(of: fate.instance), after.assignedInstances(of: fate.instance))
             #expect(old.map(\.node) == [fate.from].compactMap(\.self), "\(fate)")
             #expect(new.map(\.node) == [fate.to].compactMap(\.self), "\(fate)")
             let isSameRun =

@@ -22,7 +22,7 @@ import Testing
         -> PathResult
     {
         let assembly = try #require(cluster.store.readAll().assemblies["a"])
-        let runs = assembly.assignments.keys.flatMap(assembly.holdings)
+        let runs = assembly.assignments.keys.flatMap(assembly.assignedInstances)
         let run = try #require(runs.first { $0.node == node })
         let way = NetworkPath(.route, instance: run.instance, token: run.token, port: 61_000)
         return PathResult(way, .broken, failure: failure, obstacle: obstacle)

@@ -78,7 +78,7 @@ package struct CertificatePlanner {
             wake(at: start)
             if start <= now {
                 next.attempts.begin(at: now)
-                plan.errands.append(.registration)
+                plan.acmeTasks.append(.registration)
             }
         }
         account = next
@@ -202,12 +202,12 @@ package struct CertificatePlanner {
         if let end = budget.endOfWait(for: host, record) { start = max(start, end) }
         wake(at: start)
         let task = AcmeTask.order(host: host)
-        let hasTurn = situation.running.count + plan.errands.count < Self.ordersAtOnce
+        let hasTurn = situation.running.count + plan.acmeTasks.count < Self.ordersAtOnce
         if start <= now, situation.doors == .ready, hasTurn, !situation.isBusy(with: task) {
             attempts.begin(at: now)
             record.attempts = attempts
             budget.count(orderOf: host, record, at: now)
-            plan.errands.append(task)
+            plan.acmeTasks.append(task)
         }
         if attempts.isUnderWay == true { return quiet }
         // The cluster's authority serves a preview meanwhile, and nobody has anything to fix.

@@ -90,7 +90,7 @@ package struct CertificatePlan: Sendable {
     /// The records that change; nil deletes one.
     package var hosts: [String: HostRecord?] = [:]
     /// The ACME tasks that may begin once the records are written.
-    package var errands: [AcmeTask] = []
+    package var acmeTasks: [AcmeTask] = []
     /// The tasks whose outcomes can be forgotten after the write, because the records have them or do not need them.
     package var recorded: Set<AcmeTask> = []
     /// When to plan again even if nothing changes.

@@ -27,7 +27,7 @@ struct World {
     var random: SplitMix64
     var calls: [Call] = []
     private(set) var writes = 0
-    var answers: [(time: Timestamp, errand: AcmeTask, outcome: Outcome)] = []
+    var answers: [(time: Timestamp, acmeTask: AcmeTask, outcome: Outcome)] = []
     private var serial = 0
 
     init(seed: UInt64 = 1, acme: Bool = true) {
@@ -78,8 +78,8 @@ struct World {
         let end = now.adding(seconds: seconds)
         for _ in 0..<100_000 {
             for answer in answers where answer.time <= now {
-                situation.running.remove(answer.errand)
-                situation.outcomes[answer.errand] = answer.outcome
+                situation.running.remove(answer.acmeTask)
+                situation.outcomes[answer.acmeTask] = answer.outcome
             }
             answers.removeAll { [now] in $0.time <= now }
             let plan = CertificatePlanner.plan(situation, at: now, thumbprint: "key") { facts(.authority, $0) }
@@ -108,7 +108,7 @@ struct World {
             if isFaulty() { return }
         }
         for task in plan.recorded { situation.outcomes[task] = nil }
-        for task in plan.errands {
+        for task in plan.acmeTasks {
             #expect(situation.running.insert(task).inserted && situation.running.count <= 4)
             let outcome = call(task)
             answers.append((now.adding(seconds: 5), task, outcome))
