@@ -16,7 +16,7 @@ OPTIMISED = cluster/build/swiftpm optimised build
 MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
-.PHONY: run check test test-system test-long test-due candidate release optimised deb dist ship chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
+.PHONY: run check test test-system test-long test-due candidate release optimised deb dist ship ship-packages chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 # ROOT=1 runs it through sudo, so that it has containers. A ROOT in the environment does not count.
@@ -82,15 +82,19 @@ deb: optimised
 	@PROGRAMS=$(MEASURED) bash cluster/debian/build.sh
 endif
 
-# The packages as an apt repository, an archive of megam alone and an install script, in .build/dist. KEY=FILE signs them.
-# A KEY in the environment does not count.
+# The packages as an apt repository, an archive and an image of megam, and an install script, in .build/dist. KEY=FILE signs them.
+# A KEY in the environment does not count. MORE_PACKAGES=FOLDER adds the packages of another architecture.
 dist ship: export RELEASE_KEY = $(if $(filter command line,$(origin KEY)),$(KEY))
 dist: deb
 	@bash cluster/debian/dist.sh
 
 # The same as a release: signed, of a candidate whose shards have passed, and with the listed versions. See docs/contributing/releasing.md.
 ship: deps-deb
-	@python3 -B cluster/release/ship.py "$$RELEASE_KEY"
+	@python3 -B cluster/release/ship.py "$$RELEASE_KEY" $(MORE_PACKAGES)
+
+# This machine's packages for a `make ship MORE_PACKAGES=FOLDER` on another. OWNER='NAME <EMAIL>' is the owner of the key, which it does not need.
+ship-packages: deps-deb
+	@python3 -B cluster/release/ship.py --packages-of "$$OWNER"
 
 # Real processes under faults, judged by what their clients saw: see docs/contributing/chaos.md. Needs root.
 ifeq ($(WORKLOAD),postgres)

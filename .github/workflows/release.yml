@@ -12,8 +12,31 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  ship:
+  arm64:
     needs: test
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 180
+    container: swift:6.3.1-bookworm
+    steps:
+      - run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git make python3
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - run: make ship-packages
+        env:
+          # The repository's variable has the NAME <EMAIL> of the key, so this job needs no secret.
+          OWNER: ${{ vars.RELEASE_OWNER }}
+      - uses: actions/upload-artifact@v6
+        with:
+          name: arm64
+          path: .build/packages
+          include-hidden-files: true
+          if-no-files-found: error
+
+  ship:
+    needs: arm64
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     # It has the secret RELEASE_KEY, the content of the key's file.
@@ -29,6 +52,10 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - name: The tag names the programs' version
         run: grep -F "version = \"${GITHUB_REF_NAME#v}\"" Sources/Utilities/Release/Release.swift
+      - uses: actions/download-artifact@v7
+        with:
+          name: arm64
+          path: .build/packages-arm64
       - name: make ship
         env:
           KEY_TEXT: ${{ secrets.RELEASE_KEY }}
@@ -37,7 +64,8 @@ jobs:
           trap 'rm "$key"' EXIT
           printenv KEY_TEXT >"$key"
           unset KEY_TEXT
-          make ship KEY="$key" DIST_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+          make ship KEY="$key" MORE_PACKAGES=.build/packages-arm64 \
+            DIST_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v6
         with:
           name: dist

@@ -5,13 +5,15 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 import yaml
 from conftest import DEBIAN, ROOT, Packages
-from container_harness import LOGIN
+from container_harness import LOGIN, ContainerEngine
 from debian_mirror import USUAL_IMAGE
+from harness import Processes
 from hosts import Network, spawn
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
@@ -67,8 +69,8 @@ def test_a_changed_file_at_a_url_installs_nothing(dist: Path, tmp_path: Path) ->
         command = ["sh", "-s", "--", "--prefix", tmp_path / "prefix", "http://127.0.0.1:8000/"]
         return subprocess.run(command, input=(dist / "install.sh").read_text(), env={"PATH": "/usr/bin:/bin"}, capture_output=True, text=True)
 
-    site = shutil.copytree(dist, tmp_path / "site", ignore=shutil.ignore_patterns("*.deb"))
-    [archive] = site.glob("*.tar.gz")
+    site = shutil.copytree(dist, tmp_path / "site", ignore=shutil.ignore_patterns("*.deb", "*-image-*"))
+    [archive] = site.glob("*-linux-*.tar.gz")
     with archive.open("ab") as file:
         file.write(b"\0")
     with own_network():
@@ -170,3 +172,59 @@ def test_the_folder_gives_a_bare_debian_13_a_cluster_and_a_changed_package_is_re
     successor = subprocess.check_output([KEY, "fingerprint", other], text=True).strip()
     laptop.megam("upgrade", "--packages", f"http://{ADDRESS}/foreign", "--release-key", successor)
     assert f"{successor} is expected" in laptop.megam("nodes", "add", "root@desk", code=1).stderr
+
+
+def write_program(file: Path, script: str) -> None:
+    file.write_text(f"#!/bin/sh\n{script}\n")
+    file.chmod(0o755)
+
+
+@pytest.fixture
+def desktop(laptop: Laptop, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """Gives the laptop a podman of its own and an SSH agent. Returns a folder for programs, which is first in PATH."""
+    folder = tmp_path_factory.mktemp("desktop")
+    processes = Processes(folder)
+    try:
+        engine = ContainerEngine(processes)
+        enter = f"nsenter --target={engine.holder.pid} --mount env CONTAINERS_CONF={engine.folder}/containers.conf PATH=/usr/sbin:/usr/bin:/sbin:/bin"
+        write_program(folder / "podman", f'exec {enter} podman --storage-driver=vfs "$@"')
+        # The machine's own docker must not be asked.
+        write_program(folder / "docker", "exit 1")
+        processes.start(["ssh-agent", "-D", "-a", folder / "agent"], "agent")
+        wait_until((folder / "agent").exists, "the SSH agent to listen")
+        laptop.environment |= {"PATH": f"{folder}:{laptop.environment['PATH']}", "SSH_AUTH_SOCK": str(folder / "agent")}
+        yield folder
+    finally:
+        processes.end_all()
+
+
+def test_megam_in_its_image_makes_a_cluster_and_deploys_a_folder(
+    dist: Path, fingerprint: str, internet: Internet, laptop: Laptop, desktop: Path  # noqa: F811
+) -> None:
+    rack = Rack(laptop)
+    laptop.cloud.settings["files"] = str(internet.machine_files)
+    rack.order("one", USUAL_IMAGE)
+
+    # Only the installation takes this machine for a Mac.
+    write_program(desktop / "uname", 'if [ "$1" = -s ]; then echo Darwin; else exec /bin/uname "$@"; fi')
+    write_program(desktop / "openssl", "exit 1")
+    assert f"{fingerprint} is pinned" in laptop.type(f"sh {dist}/install.sh --prefix {laptop.folder}/prefix", laptop.folder).stdout
+    for name in ("uname", "openssl"):
+        (desktop / name).unlink()
+    laptop.program = laptop.folder / "prefix/bin/megam"
+    assert laptop.program.read_text() == (dist / "megam.sh").read_text()
+    assert "no-such-command" in laptop.megam("no-such-command", code=2).stderr
+
+    server = rack.receive("one")
+    rack.accept_host_key(server)
+    # Only the agent has the key, and the settings have an option that only macOS knows.
+    assert laptop.type(f"ssh-add {rack.key} && rm {rack.key}", laptop.folder).returncode == 0
+    (laptop.folder / ".ssh").mkdir(exist_ok=True)
+    (laptop.folder / ".ssh/config").write_text("UseKeychain yes\n" + rack.settings.read_text())
+    acme = f"--agree --acme {internet.acme.url} --acme-trust {internet.acme.own.ca}"
+    # No --packages is given, so megam must have the note of install.sh.
+    assert laptop.type(f"megam clusters create shop --ssh root@one --domain example.test {acme}", laptop.folder).returncode == 0
+    address = laptop.cloud.public_address(server)
+    internet.acme.lead_names_to(address)
+    Visitor(address, internet.acme.root).expect(deploy_the_readmes_application(laptop), "200 My blog\n", PATIENCE)
+    assert fingerprint in laptop.megam("upgrade").stdout

@@ -23,18 +23,38 @@ PIN = {"identity": "library", "location": "https://forge.example.test/library", 
 BUILD = r"""set -e
 mkdir -p .build && echo "$DEBFULLNAME <$DEBEMAIL>$QUICK" >>.build/builds
 [ ! -e .build/during ] || . .build/during
+architecture=${ARCHITECTURE:-$(dpkg --print-architecture)}
 rm -rf .build/packages .build/root && mkdir -p .build/packages .build/root/DEBIAN && cd .build/root
 for file in bin/megam share/megam/local/a share/doc/megam/copyright share/man/man1/megam.1.gz \
     share/bash-completion/completions/megam share/zsh/vendor-completions/_megam share/fish/vendor_completions.d/megam.fish; do
-    printf '#!/bin/sh\necho megam 1.0\n' | install -D /dev/stdin usr/$file
+    printf '#!/bin/sh\necho megam 1.0 for %s\n' $architecture | install -D /dev/stdin usr/$file
 done
 chmod 755 DEBIAN
-architecture=$(dpkg --print-architecture)
 for name in gulpd megam megam-gateway megam-analytics; do
     printf 'Package: %s\nVersion: 1.0+git1\nArchitecture: %s\nMaintainer: %s\nDescription: none\n' $name $architecture "$DEBEMAIL" >DEBIAN/control
     dpkg-deb -Znone --build . ../packages/${name}_1.0+git1_$architecture.deb >/dev/null
 done
 """
+# It stands in for Debian's mirror.
+DOWNLOAD = r"""#!/bin/sh -e
+mkdir -p "$2/root/DEBIAN" "$2/root/usr/share/doc" && chmod 755 "$2/root/DEBIAN"
+echo authority | install -D /dev/stdin "$2/root/usr/share/ca-certificates/mozilla/one.crt"
+printf 'Package: ca-certificates\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n' >"$2/root/DEBIAN/control"
+dpkg-deb -Znone --build "$2/root" "$2/ca-certificates.deb" >/dev/null
+"""
+NATIVE = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
+FOREIGN = "amd64" if NATIVE == "arm64" else "arm64"
+
+
+def write_program(file: Path, script: str) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f"#!/bin/sh\n{script}\n")
+    file.chmod(0o755)
+
+
+def set_system(folder: Path, system: str, machine: str) -> None:
+    """Puts a `uname` into a folder."""
+    write_program(folder / "uname", f"case $1 in -s) echo {system} ;; -m) echo {machine} ;; *) echo desk ;; esac")
 
 
 def key_command(*words: str | Path) -> str:
@@ -55,12 +75,13 @@ class Repository:
 
     def __init__(self, root: Path, key: Path) -> None:
         self.root, self.key, self.dist = root, key, root / ".build/dist"
-        for folder in ("cluster/release", "cluster/debian"):
+        for folder in ("cluster/release", "cluster/debian", "cluster/megam-image"):
             shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
         for file in ("LICENSE", ".gitignore"):
             shutil.copy(ROOT / file, root)
         for name, text in {"Makefile": "deb:\n\t@sh build.sh\n", "build.sh": BUILD, "Sources/a": "", "Tests/Runner/passed.txt": ""}.items():
             self.write(name, text)
+        self.write("cluster/megam-image/download", DOWNLOAD)
         self.write(VERSION_FILE, 'public static let version = "1.0.0"\n')
         self.write(".build-optimised/checkouts/library/LICENSE.txt", "The library's licence\n")
         self.write(".build-optimised/checkouts/library/Sources/CParser/LICENSE", "Its parser's licence\n")
@@ -100,12 +121,21 @@ class Repository:
             subprocess.run([*git, *words], check=True)
         return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
 
-    def ship(self) -> str:
-        return ship.Shipment(self.root, self.key, self.passes).run()
+    def ship(self, *more_packages: Path) -> str:
+        return ship.Shipment(self.root, self.key, self.passes, more_packages).run()
 
-    def refusal(self) -> str:
+    def build_elsewhere(self, architecture: str = FOREIGN, owner: str = OWNER) -> Path:
+        """Does the work of `make ship-packages` on a machine of that architecture, and returns the copied folder."""
+        shipment = ship.Shipment(self.root, Path(), self.passes)
+        shipment.environment["ARCHITECTURE"] = architecture
+        shipment.build_packages(owner)
+        folder = self.root / f".build/packages-{architecture}"
+        shutil.rmtree(folder, ignore_errors=True)
+        return shipment.packages.rename(folder)
+
+    def refusal(self, *more_packages: Path) -> str:
         with pytest.raises(ship.Refusal) as refused:
-            self.ship()
+            self.ship(*more_packages)
         assert not self.dist.exists()
         return "\n".join(refused.value.args)
 

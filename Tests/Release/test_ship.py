@@ -3,11 +3,14 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
-from release_scene import OWNER, PIN, ROOT, VERSION_FILE, Repository, key_command, keys, name_candidate, repository, set_swift, versions  # noqa: F401
+from release_scene import (  # noqa: F401
+    FOREIGN, NATIVE, OWNER, PIN, ROOT, VERSION_FILE, Repository, key_command, keys, name_candidate, repository, set_swift, versions,
+)  # fmt: skip
 
 
 def test_a_release_is_signed_and_says_what_it_is_made_of(repository: Repository, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
@@ -105,8 +108,52 @@ def test_a_repeated_command_builds_only_what_is_missing(repository: Repository) 
     assert len(repository.builds()) == 4
 
 
-def test_apt_takes_the_repository_and_refuses_a_changed_package(repository: Repository, tmp_path: Path) -> None:  # noqa: F811
-    repository.ship()
+def test_a_release_has_the_architectures_that_it_is_given_and_names_them(repository: Repository) -> None:  # noqa: F811
+    assert "for amd64 and arm64. " in repository.ship(repository.build_elsewhere())
+    sums = (repository.dist / "SHA256SUMS").read_text()
+    for architecture in ("amd64", "arm64"):
+        assert sums.count(f"_1.0+git1_{architecture}.deb\n") == 4
+        assert all(f"  megam-1.0+git1-{end}\n" in sums for end in (f"linux-{architecture}.tar.gz", f"image-{architecture}.tar"))
+    assert f"for {NATIVE}. " in repository.ship()
+    assert not list(repository.dist.glob(f"*{FOREIGN}*"))
+
+
+def test_packages_from_elsewhere_must_be_those_of_this_commit_and_owner(repository: Repository) -> None:  # noqa: F811
+    folder = repository.build_elsewhere(owner="Another <another@example.test>")
+    assert "of the maintainer Another" in repository.refusal(folder)
+    next(repository.build_elsewhere().glob("gulpd_*")).unlink()
+    assert "other packages than were built" in repository.refusal(folder)
+    repository.build_elsewhere()
+    repository.write("README", "")
+    repository.commit()
+    assert "has the packages of commit" in repository.refusal(folder)
+    (folder / "shipped").unlink()
+    assert f"run make ship-packages OWNER='{OWNER}'" in repository.refusal(folder)
+    assert len(repository.builds()) == 3
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        ("rm megam-gateway_*", "has no package megam-gateway;"),
+        ("cp ../packages/megam_* .", "several packages megam;"),
+        ("rm megam_* && cp ../packages/megam_* .", f"no package megam for {FOREIGN}"),
+        ("rm ./*.deb && cp ../packages/*.deb .", f"a second folder for {NATIVE}"),
+        ("dpkg-deb -R megam_* r && sed -i s/git1/git2/ r/DEBIAN/control && dpkg-deb -b r megam_*", "1.0+git2, and the others have 1.0+git1"),
+    ],
+)
+def test_dist_refuses_an_incomplete_or_mixed_set(repository: Repository, change: str, reason: str) -> None:  # noqa: F811
+    folder = repository.build_elsewhere()
+    shutil.copytree(repository.build_elsewhere(NATIVE), folder.with_name("packages"))
+    subprocess.run(["sh", "-ec", change], cwd=folder, check=True)
+    variables = os.environ | {"MORE_PACKAGES": f".build/{folder.name}"}
+    done = subprocess.run(["bash", "cluster/debian/dist.sh"], cwd=repository.root, env=variables, capture_output=True, text=True)
+    assert done.returncode == 1 and reason in done.stderr and not repository.dist.exists()
+
+
+@pytest.mark.parametrize("architecture", ["amd64", "arm64"])
+def test_apt_takes_its_own_packages_and_refuses_a_changed_one(repository: Repository, tmp_path: Path, architecture: str) -> None:  # noqa: F811
+    repository.ship(repository.build_elsewhere())
     (tmp_path / "lists/partial").mkdir(parents=True)
     (tmp_path / "sources.list").write_text(f"deb [signed-by={repository.dist}/apt-key.asc] copy:{repository.dist} ./\n")
     # apt gets a root of its own, so it reads none of this machine's settings.
@@ -114,10 +161,12 @@ def test_apt_takes_the_repository_and_refuses_a_changed_package(repository: Repo
 
     def apt(*words: str) -> subprocess.CompletedProcess[str]:
         variables = os.environ | {"APT_CONFIG": str(tmp_path / "apt.conf"), "LC_ALL": "C"}
-        return subprocess.run(["apt-get", *words], cwd=tmp_path, env=variables, capture_output=True, text=True)
+        command = ["apt-get", f"-oAPT::Architecture={architecture}", f"-oAPT::Architectures={architecture}", *words]
+        return subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True)
 
     assert apt("update", "--error-on=any").returncode == 0 and apt("download", "megam").returncode == 0
-    package = next(repository.dist.glob("gulpd_*"))
+    assert [file.name for file in tmp_path.glob("*.deb")] == [f"megam_1.0+git1_{architecture}.deb"]
+    package = next(repository.dist.glob(f"gulpd_*_{architecture}.deb"))
     package.write_bytes(package.read_bytes().replace(b"echo", b"exit"))
     refused = apt("download", "gulpd")
     assert refused.returncode and "Hash Sum mismatch" in refused.stdout + refused.stderr

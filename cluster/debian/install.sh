@@ -5,6 +5,8 @@ set -eu
 
 # The public key of the build, in base64; empty if the build is not signed.
 key='@KEY@'
+architectures='@ARCHITECTURES@'
+image='@IMAGE@'
 
 usage() {
     cat <<'END'
@@ -12,7 +14,8 @@ Usage: install.sh [--prefix FOLDER | --packages]
                   [--release-key KEY | --allow-untrusted] [PLACE]
 
 Installs the command megam from PLACE, the folder or URL of make dist's files.
-The default is the place of this script.
+The default is the place of this script. On macOS, megam is a script that runs
+a container image, so it needs docker or podman.
 
   --prefix FOLDER     default: /usr/local for root, and else ~/.local
   --packages          on a server with Debian or Ubuntu, as root: install gulpd,
@@ -34,6 +37,12 @@ sums() {
 END
 }
 
+# Prints the SHA-256 of its input. macOS may have only shasum.
+digest() { if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -c -64; }
+
+# files_ending SUFFIX prints the names of the build's files that end so.
+files_ending() { sums | awk -v end="$1" 'substr($2, length($2) - length(end) + 1) == end { print $2 }'; }
+
 # download NAME puts a file into $work.
 download() {
     case $place in
@@ -52,22 +61,50 @@ download() {
 # fetch NAME also ends the script unless the file has its digest.
 fetch() {
     download "$1"
-    [ "$(cd "$work" && sha256sum "$1")" = "$(sums | awk -v name="$1" '$2 == name')" ] ||
+    [ "$(digest <"$work/$1")  $1" = "$(sums | awk -v name="$1" '$2 == name')" ] ||
         die "$1 from $place has the wrong digest, so nothing is installed; fetch this script and the files from one build"
 }
 
 # Reads a key in base64. The fingerprint is the start of the SHA-256 of its DER.
-fingerprint() { base64 -d | sha256sum | cut -c -32; }
+fingerprint() { base64 -d | digest | cut -c -32; }
 
 # Sets `named` to a fingerprint.
 read_named_key() {
     if echo "$named" | grep -Eqx '[0-9a-fA-F]{32}'; then
         named=$(echo "$named" | tr A-F a-f)
     elif [ "$(head -n 1 -- "$named" 2>/dev/null | tr -d '\r')" = '-----BEGIN PUBLIC KEY-----' ]; then
-        named=$(sed -n 2p -- "$named" | tr -d '\r' | fingerprint)
+        named=$(sed -n 2p <"$named" | tr -d '\r' | fingerprint)
     else
         die "--release-key: give a fingerprint of 32 hexadecimal digits, or the file release-key.pem" 2
     fi
+}
+
+# Sets `engine` to the program that has loaded the image.
+load_image() {
+    [ -z "$engine" ] || return 0
+    for each in docker podman; do
+        if [ -z "$engine" ] && "$each" info >/dev/null 2>&1 </dev/null; then engine=$each; fi
+    done
+    [ -n "$engine" ] || die "on macOS megam runs in a container, but neither docker nor podman answers; install one, and start it"
+    name=$(files_ending "-image-$architecture.tar")
+    fetch "$name"
+    "$engine" load <"$work/$name" >/dev/null || die "$engine cannot load $name; correct the cause, and run this script again"
+}
+
+# Succeeds if the key in $work has signed the message. The LibreSSL of macOS cannot check that, so the image's OpenSSL does it,
+# without network or mounts. The image has its digest in this script, so it is as trustworthy as the script that calls the check.
+is_signed() {
+    verify='openssl pkeyutl -verify -rawin -pubin -inkey key -in message -sigfile SHA256SUMS.sig'
+    if [ "$system" = Linux ] || openssl version 2>/dev/null | grep -q '^OpenSSL [3-9]'; then
+        (cd "$work" && $verify) >/dev/null 2>&1
+        return
+    fi
+    load_image
+    tar -c -f - -C "$work" key message SHA256SUMS.sig |
+        "$engine" run --rm --interactive --pull never --network none --workdir /tmp --entrypoint sh "$image" -c "tar -x -o -f - && $verify" >/dev/null &&
+        return
+    "$engine" rmi "$image" >/dev/null 2>&1
+    return 1
 }
 
 # Sets `signer` if the build has a right signature, and ends the script if it must have one. The rules are those of PinnedKey.swift.
@@ -83,15 +120,14 @@ check_signature() {
     own=$(echo "$key" | fingerprint)
     [ "${expected:-$own}" = "$own" ] ||
         die "the key $own has signed this build, but the release key $expected is expected; if the maintainer has announced a new key, name it by --release-key"
-    command -v openssl >/dev/null || die "the check of the signature needs openssl; install it, or give --allow-untrusted"
+    [ "$system" = Darwin ] || command -v openssl >/dev/null || die "the check of the signature needs openssl; install it, or give --allow-untrusted"
     download SHA256SUMS
     download SHA256SUMS.sig
     printf '%s\n' '-----BEGIN PUBLIC KEY-----' "$key" '-----END PUBLIC KEY-----' >"$work/key"
     { printf 'gulp release\0' && cat "$work/SHA256SUMS"; } >"$work/message"
-    openssl pkeyutl -verify -rawin -pubin -inkey "$work/key" -in "$work/message" -sigfile "$work/SHA256SUMS.sig" >/dev/null 2>&1 ||
-        die "SHA256SUMS from $place has no right signature, so nothing is installed; fetch the release again, and use OpenSSL 3"
     ! sums | grep -Fqvx -f "$work/SHA256SUMS" ||
         die "$place has another build than this script, so nothing is installed; fetch this script and the files from one build"
+    is_signed || die "SHA256SUMS from $place has no right signature, so nothing is installed; fetch the release again, and use OpenSSL 3"
     signer=$own
 }
 
@@ -114,7 +150,7 @@ pin_key() {
 install_packages() {
     [ "$(id -u)" = 0 ] || die "only root can install packages; use sudo"
     command -v apt-get >/dev/null || die "the packages need apt, as on Debian or Ubuntu"
-    for name in $(sums | awk '/\.deb$/ { print $2 }'); do fetch "$name"; done
+    for name in $(files_ending "_$architecture.deb"); do fetch "$name"; done
     # apt reads them as a user of its own.
     chmod -R a+rX "$work"
     apt-get -q update || true
@@ -123,16 +159,24 @@ install_packages() {
 }
 
 install_megam() {
-    name=$(sums | awk '/\.tar\.gz$/ { print $2 }')
-    fetch "$name"
-    mkdir "$work/tree"
-    tar -x -z -o -f "$work/$name" -C "$work/tree"
+    mkdir -p "$work/tree/bin" "$work/tree/share"
+    if [ "$system" = Darwin ]; then
+        fetch megam.sh
+        load_image
+        install -m 755 "$work/megam.sh" "$work/tree/bin/megam"
+        advice="$engine must be able to run containers, and to mount your home and the present folder"
+    else
+        name=$(files_ending "-linux-$architecture.tar.gz")
+        fetch "$name"
+        tar -x -z -o -f "$work/$name" -C "$work/tree"
+        advice="it needs glibc 2.36, OpenSSL 3 and libnghttp2, on Debian or Ubuntu by: apt install libnghttp2-14"
+    fi
     mkdir -p "$prefix/bin" "$prefix/share" && [ -w "$prefix/bin" ] || die "cannot write to $prefix; choose another --prefix, or use sudo"
     # A megam that does not start must not replace one that does. It is tried in its place, because /tmp may forbid programs.
     cp "$work/tree/bin/megam" "$prefix/bin/.megam.new"
-    if ! said=$("$prefix/bin/.megam.new" --version 2>&1); then
+    if ! said=$("$prefix/bin/.megam.new" --version 2>&1 </dev/null); then
         rm "$prefix/bin/.megam.new"
-        die "megam does not start here ($said); it needs glibc 2.36, OpenSSL 3 and libnghttp2, on Debian or Ubuntu by: apt install libnghttp2-14"
+        die "megam does not start here ($said); $advice"
     fi
     cp -R "$work/tree/share/." "$prefix/share/"
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"
@@ -147,7 +191,7 @@ install_megam() {
 }
 
 main() {
-    place='@URL@' prefix='' wants_packages=false named='' allows_untrusted=false signer=''
+    place='@URL@' prefix='' wants_packages=false named='' allows_untrusted=false signer='' engine=''
     while [ $# -gt 0 ]; do
         case $1 in
         --prefix)
@@ -176,8 +220,16 @@ main() {
     place=${place%/}
     [ ! -d "$place" ] || place=$(cd "$place" && pwd)
     if [ "$(id -u)" = 0 ]; then prefix=${prefix:-/usr/local}; else prefix=${prefix:-$HOME/.local}; fi
-    own=$(uname -s)-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
-    [ "$own" = Linux-@ARCHITECTURE@ ] || die "this build is for Linux on @ARCHITECTURE@, and not for $own"
+    system=$(uname -s) architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+    case $system in
+    Linux) ;;
+    Darwin) ! $wants_packages || die "the packages are for servers with Debian or Ubuntu; on macOS leave --packages out" 2 ;;
+    *) die "this build is for Linux and macOS, and not for $system; on Windows run this script in WSL 2" ;;
+    esac
+    case " $architectures " in
+    *" $architecture "*) ;;
+    *) die "this build has nothing for $architecture, only for: $architectures; take a release that has $architecture, or build the sources" ;;
+    esac
 
     umask 022
     work=$(mktemp -d)
