@@ -79,8 +79,8 @@ def end_to_end(tier: str, workers: int = 4) -> Part:
     return python_tests("end-to-end", f'Tests/EndToEnd --tier {tier} -n "${{WORKERS:-{workers}}}" --dist loadfile')
 
 
-def conformance(tier: str) -> Part:
-    return python_tests("conformance", f"Tests/Conformance --tier {tier} -n 2 --dist loadfile")
+def conformance(tier: str, variables: str = "") -> Part:
+    return python_tests("conformance", f"Tests/Conformance --tier {tier} -n 2 --dist loadfile", variables)
 
 
 def packages(tier: str, variables: str = "PROGRAMS=.build/release", workers: int = 0) -> Part:
@@ -93,6 +93,8 @@ BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optim
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
 BUILD_OLDER = Part("build-released", "Tests/build-released.sh .build-released/0.4 0.4")
 BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.5 0.5")
+BUILD_ARM = Part("build-arm", "Tests/Arm/cross-build.sh")
+ARM_SERVER = 'GULP_SERVER="$PWD/.build-arm/bin/gulpd"'
 # The other modules have their assertions in the quick build, which does not optimise them.
 BUILD_DEBUG = Part("build-debug", f"""
     GULP_TESTED_FOLDERS=Utilities,Networking,Raft,Store,Simulators,Fuzz \\
@@ -197,4 +199,14 @@ SHARDS = {
     "kubernetes": Shard(READY_FOR_LONG, [end_to_end("kubernetes", workers=1)], minutes=8),
     "platform": Shard(READY, [simulate_platform(100, repeats=6, first="$GULP_SEED")], minutes=20),
     "planted-platform": Shard(READY, [Part("planted", "python3 Tests/Planted/planted_platform.py")], minutes=25),
+    "arm": Shard(
+        before=[tools("system"), BUILD, BUILD_ARM],
+        parts=[
+            conformance("gate", ARM_SERVER),
+            python_tests("released-data", "Tests/EndToEnd/Releases/test_released_data.py", ARM_SERVER),
+            end_to_end("arm", workers=1),
+        ],
+        minutes=60,
+        is_manual=True,
+    ),
 }
