@@ -62,13 +62,9 @@ newer_libc=$tools/newer_libc-$(cksum <Tests/Arm/newer_libc.c | cut -d ' ' -f 1).
 [ -e "$newer_libc" ] || clang --target=aarch64-linux-gnu --sysroot="$root" -std=gnu17 -O2 -fPIC -c Tests/Arm/newer_libc.c -o "$newer_libc"
 
 [ $# != 0 ] || set -- --target ShippedPrograms
-# Debian's compiler verifies its intermediate code, and fails on GuardProcess.init. Swift 6.2 also needs more steps to check a long expression.
-flags=()
-for flag in -sil-verify-none -solver-scope-threshold=100000000 -solver-trail-threshold=2000000000 -solver-memory-threshold 2000000000; do
-    flags+=(-Xswiftc -Xfrontend -Xswiftc "$flag")
-done
+# Debian's compiler verifies its intermediate code, and that check fails on GuardProcess.init.
 cluster/build/swiftpm quick build --swift-sdks-path "$arm/sdks" --swift-sdk arm --static-swift-stdlib \
-    --pkg-config-path "$root/usr/lib/aarch64-linux-gnu/pkgconfig" -Xlinker "$newer_libc" "${flags[@]}" "$@"
+    --pkg-config-path "$root/usr/lib/aarch64-linux-gnu/pkgconfig" -Xlinker "$newer_libc" -Xswiftc -Xfrontend -Xswiftc -sil-verify-none "$@"
 
 # This machine cannot start a program for arm64 by itself, so each gets a script. The program stands beside its script, because
 # gulpd takes its role from its file's name and starts the gulp-guard of its folder.
