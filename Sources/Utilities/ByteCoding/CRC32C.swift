@@ -34,17 +34,15 @@ public enum CRC32C {
     /// Computes the checksum without the instruction, eight bytes at a time ("slicing by 8").
     static func tabledChecksum(_ bytes: UnsafeRawBufferPointer, continuing previous: UInt32 = 0) -> UInt32 {
         tables.withUnsafeBufferPointer { table in
+            func entry(_ slice: Int, _ bits: UInt32) -> UInt32 { table[slice * 256 + Int(bits & 0xff)] }
             var crc = ~previous
             var offset = 0
             while offset + 8 <= bytes.count {
                 let word = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
                 let low = crc ^ UInt32(truncatingIfNeeded: word)
                 let high = UInt32(truncatingIfNeeded: word >> 32)
-                crc =
-                    table[7 * 256 + Int(low & 0xff)] ^ table[6 * 256 + Int(low >> 8 & 0xff)]
-                    ^ table[5 * 256 + Int(low >> 16 & 0xff)] ^ table[4 * 256 + Int(low >> 24)]
-                    ^ table[3 * 256 + Int(high & 0xff)] ^ table[2 * 256 + Int(high >> 8 & 0xff)]
-                    ^ table[1 * 256 + Int(high >> 16 & 0xff)] ^ table[Int(high >> 24)]
+                crc = entry(7, low) ^ entry(6, low >> 8) ^ entry(5, low >> 16) ^ entry(4, low >> 24)
+                crc ^= entry(3, high) ^ entry(2, high >> 8) ^ entry(1, high >> 16) ^ entry(0, high >> 24)
                 offset += 8
             }
             while offset < bytes.count {
