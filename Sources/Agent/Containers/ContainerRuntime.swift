@@ -66,10 +66,14 @@ package final class ContainerRuntime: Runtime {
         try await leftovers.remove(of: run.key.instance)
         let images = PrivateImages(in: data, for: run.organisation)
         let isolatedEngine = run.limits?.reachesMetadata == false ? isolatedEngine : nil
-        try await ImagePull(
+        let stored = try await ImagePull(
             on: engine, images, login: context.registryLogins[run.key.instance], isolatedEngine: isolatedEngine
         )
         .perform(container, asking: ImageResolver(context: context, engine: engine), progress: progress)
+        if let stored, let notice = ImagePull.notice(about: stored, for: container, on: AgentConfiguration.architecture)
+        {
+            run.notices.append(notice)
+        }
         if run.isPreview { try await images.requireFullName(of: container, on: engine) }
         let traits = try await EngineTraits(of: engine)
         engineTraits.withLock { $0 = traits }

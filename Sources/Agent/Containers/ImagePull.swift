@@ -25,31 +25,16 @@ package struct ImagePull: Sendable {
     /// After this time a pull is slow enough to ask the registry for the reason.
     private static let quietTime = Duration.seconds(2)
 
-    func perform(
-        _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
-    ) async throws {
-        let stored = try await obtain(container, asking: resolver, progress: progress)
-        // An engine pulls and starts an image that exists only for another CPU. The run then ends with "exec format error".
-        guard let stored, let refusal = Self.refusal(of: stored, for: container, on: AgentConfiguration.architecture),
-            !Self.hasEmulator(registeredIn: "/proc/sys/fs/binfmt_misc")
-        else { return }
-        throw AgentError(refusal)
-    }
-
-    /// Whether the kernel passes programs for other CPUs to an emulator, as it does once `qemu-user-static` is installed.
-    static func hasEmulator(registeredIn folder: String) -> Bool {
-        let handlers = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        return handlers.contains { $0.hasPrefix("qemu-") || $0 == "rosetta" }
-    }
-
-    /// Returns why a node of the architecture `own` cannot run an image; nil if it can.
-    static func refusal(of stored: StoredImage, for container: ContainerSpecification, on own: String?) -> String? {
+    /// Returns a line for the run's log if an image is labelled for another architecture than `own`.
+    ///
+    /// The image is started all the same, because its label may be wrong, or the node may have an emulator.
+    static func notice(about stored: StoredImage, for container: ContainerSpecification, on own: String?) -> String? {
         guard let own, let foreign = stored.foreignArchitecture(on: own) else { return nil }
+        let mismatch = "is for \(foreign), and this node is \(own); if it does not start"
         guard container.imageBuild == nil else {
-            return "the built image is for \(foreign), and this node is \(own); build it from a base image for \(own), "
-                + "without a fixed --platform"
+            return "the built image \(mismatch), build it from a base image for \(own), without a fixed --platform"
         }
-        return "image \(container.image) is for \(foreign), and this node is \(own); \(advice(on: own))"
+        return "image \(container.image) \(mismatch), \(advice(on: own))"
     }
 
     /// Returns the reason for an engine's refusal to pull, if it is that the image's index has no entry for this node.
@@ -65,7 +50,8 @@ package struct ImagePull: Sendable {
     }
 
     /// Returns the container's image, and pulls it first if necessary.
-    private func obtain(
+    @discardableResult
+    func perform(
         _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
     ) async throws -> StoredImage? {
         let build = container.build

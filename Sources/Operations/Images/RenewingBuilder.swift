@@ -38,7 +38,8 @@ extension LaunchStore: BuilderAccess {
             throw OperationError(.invalid, "attempt must have from 1 to 64 bytes; send a random text")
         }
         var seen: Set<String?> = []
-        let nodes = try await builders(for: "").filter { seen.insert($0.architecture).inserted }
+        let records = try await inventory([.prefix(Keys.nodes)]).nodes
+        let nodes = try await builders(for: "", among: records).filter { seen.insert($0.architecture).inserted }
         guard !nodes.isEmpty else {
             throw OperationError(
                 .refused, "no node can make the builder; start gulpd with --agent-container-engine on a voter",

@@ -148,6 +148,12 @@ struct ArchitectureChoice {
             limits.append(Limit(architectures: [architecture], reason: "\(fact) \(node) (\(architecture))"))
         }
         tie(to: cluster.marks[file.name]?.node, "the preview runs on")
+        for provider in Set(isPreview ? component.foreignBindings.map(\.assembly) : []).sorted() {
+            let built: [String] = cluster.specifications[provider]?.value.components.builtArchitectures ?? []
+            guard let architecture = built.first else { continue }
+            let reason = "the preview shares its node with a copy of \(provider) (\(architecture))"
+            limits.append(Limit(architectures: [architecture], reason: reason))
+        }
         for index in 0..<max(1, component.count) {
             let instance = InstanceID(assembly: file.name, component: component.name, index: index)
             tie(to: volumeNode(of: instance, component), "\(component.name) has its volumes on")
@@ -178,6 +184,10 @@ struct ArchitectureChoice {
             for (node, records) in cluster.volumes {
                 for (id, record) in records where id.instance.assembly == file.name && id.name == own.name {
                     guard id == own || (goesByName && id.instance.index == own.instance.index) else { continue }
+                    // A worker can write a record of any volume, with any token.
+                    if cluster.foreignKeys.contains(Keys.volume(node, id)) || cluster.isDoomed(id, on: node) {
+                        continue
+                    }
                     if let known = newest, (known.token, known.node) >= (record.token, node) { continue }
                     newest = (record.token, node)
                 }

@@ -37,20 +37,18 @@ extension LaunchStore {
         var reusing = file
         reusing.reuseBuilds(of: current)
         guard !reusing.components.builtArchitectures.isEmpty else { return current }
-        let outcomes = try await chooseArchitectures(for: reusing, previewOf: nil)
+        let nodes = try await inventory([.prefix(Keys.nodes)]).nodes
+        let outcomes = try await chooseArchitectures(for: reusing, previewOf: nil, among: nodes)
         return current.withoutBuilds(of: reusing, thatDifferFrom: outcomes)
     }
 
     /// Returns the outcomes of an ``ArchitectureChoice``; none if the cluster and the images have one architecture.
-    private func chooseArchitectures(for specification: AssemblySpecification, previewOf original: String?)
-        async throws -> [String: Result<String, OperationError>]
-    {
+    private func chooseArchitectures(
+        for specification: AssemblySpecification, previewOf original: String?, among nodes: [String: Stored<NodeRecord>]
+    ) async throws -> [String: Result<String, OperationError>] {
         let name = specification.name
-        let records: [NodeRecord] = try await inventory([.prefix(Keys.nodes)]).nodes.values.map(\.value)
-        // The caller may lack the right to read the pools. Then only their present nodes count.
-        let ofPools: Inventory? = try? await inventory([.prefix(CloudKeys.pools), .prefix(CloudKeys.statuses)])
-        let poolNodes: [(record: NodeRecord, mayVote: Bool)] = ofPools?.cloud.expectedNodes ?? []
-        var known: Set<String> = Set(records.compactMap(\.architecture))
+        let poolNodes = try await expectedPoolNodes()
+        var known: Set<String> = Set(nodes.values.compactMap(\.value.architecture))
         known.formUnion(poolNodes.compactMap { $0.record.architecture })
         guard !known.isEmpty, known.union(specification.components.builtArchitectures).count > 1 else { return [:] }
 
@@ -70,8 +68,17 @@ extension LaunchStore {
         if let current = cluster.specifications[name]?.value, current.hasOwnMachines == true {
             file.reserveMachines(after: current)
         }
-        let able = try await builders(for: name, preferringParts: file.mayHaveSplitContext)
+        let able = try await builders(for: name, preferringParts: file.mayHaveSplitContext, among: nodes)
         return ArchitectureChoice(file: file, cluster: cluster, poolNodes: poolNodes, builders: able).outcomes()
+    }
+
+    /// Returns none if the caller may not read the pools. Then only their present nodes count.
+    private func expectedPoolNodes() async throws -> [(record: NodeRecord, mayVote: Bool)] {
+        do {
+            return try await inventory([.prefix(CloudKeys.pools), .prefix(CloudKeys.statuses)]).cloud.expectedNodes
+        } catch let error as EtcdError where error.reason == .permissionDenied {
+            return []
+        }
     }
 
     /// Orders the images that are not pinned yet, or repeats that order. Each node answers within some seconds.
@@ -86,8 +93,9 @@ extension LaunchStore {
         guard !components.isEmpty else { return BuildRound() }
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let name = specification.name
-        let nodes = try await builders(for: name, preferringParts: specification.mayHaveSplitContext)
-        let outcomes = try await chooseArchitectures(for: specification, previewOf: preview?.original)
+        let records = try await inventory([.prefix(Keys.nodes)]).nodes
+        let nodes = try await builders(for: name, preferringParts: specification.mayHaveSplitContext, among: records)
+        let outcomes = try await chooseArchitectures(for: specification, previewOf: preview?.original, among: records)
         // No build starts if another one has no builder.
         var chosen: [String: String] = [:]
         for component in components { chosen[component.name] = try outcomes[component.name]?.get() }
@@ -137,8 +145,9 @@ extension LaunchStore {
     /// and the next build finds the engine's cache. A worker of a secure cluster is not trusted with other nodes' images.
     ///
     /// - Parameter preferringParts: whether nodes of release 0.5, which cannot read a `PartList`, come last.
-    func builders(for assembly: String, preferringParts: Bool = false) async throws -> [NodeRecord] {
-        let records = try await inventory([.prefix(Keys.nodes)]).nodes
+    func builders(for assembly: String, preferringParts: Bool = false, among records: [String: Stored<NodeRecord>])
+        async throws -> [NodeRecord]
+    {
         let able = try await Peer.holders(in: client).ranked(for: assembly).compactMap { records[$0.name]?.value }
             .filter { $0.has(.containers) && ($0.reservation?.assembly ?? assembly) == assembly }
         let ordered = able.filter { $0.fullDisk == nil } + able.filter { $0.fullDisk != nil }

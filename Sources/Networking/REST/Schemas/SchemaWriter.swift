@@ -54,7 +54,7 @@ struct SchemaWriter {
         for case (let name, .object(var component)) in components {
             guard case .object(var properties) = component["properties"] else { continue }
             for case (let key, .object(let property)) in properties {
-                let inlineName = name + key.prefix(1).uppercased() + key.dropFirst()
+                let inlineName = "\(name)\(key.prefix(1).uppercased())\(key.dropFirst())"
                 guard property["type"] == .text("object") || property["enum"] != nil, names.values.contains(inlineName)
                 else { continue }
                 components[inlineName + "Field"] = .object(property)

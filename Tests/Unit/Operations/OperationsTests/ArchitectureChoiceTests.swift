@@ -85,6 +85,10 @@ import Testing
         let refusal: String = choice([db]).joined()
         #expect(refusal.contains("must be built for arm64, because db has its volumes on a1 (arm64)"))
         #expect(refusal.contains("only amd64 nodes can build; start a gulpd with --agent-container-engine on an arm64"))
+
+        // The worker has never been given this instance.
+        cluster.foreignKeys = [Keys.volume("a1", id)]
+        #expect(choice([db]) == ["amd64"])
     }
 
     @Test func componentsOnOneNodeGetOneArchitecture() {
@@ -119,6 +123,19 @@ import Testing
         let name: String = trial.name(ofCopyOf: "shop")
         cluster.marks[name] = TrialMark(id: trial, original: "shop", node: "a1")
         #expect(choice([built("web"), built("worker")], name: name) == ["arm64", "arm64"])
+    }
+
+    @Test mutating func aNewPreviewIsBuiltForTheDatabaseThatItBinds() {
+        for specification in [
+            AssemblySpecification(
+                name: "shop", components: [pinned("web", to: "amd64"), pinned("worker", to: "amd64")]),
+            AssemblySpecification(name: "pg", components: [pinned("db", to: "arm64")]),
+        ] {
+            cluster.specifications[specification.name] = Stored(value: specification, createRevision: 1, modRevision: 1)
+        }
+        var web = built("web")
+        web.binds = [Binding(component: "db.pg")]
+        #expect(choice([web, built("worker")], name: TrialID(bits: 1).name(ofCopyOf: "shop")) == ["arm64", "arm64"])
     }
 
     @Test mutating func aChangedImageKeepsItsArchitectureWhileSuchANodeIsOpen() {

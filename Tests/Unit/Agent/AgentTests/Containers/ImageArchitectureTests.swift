@@ -5,32 +5,22 @@ import Testing
 @testable import Containers
 
 @Suite struct ImageArchitectureTests {
-    private func refusal(ofImageFor architecture: String, on own: String) throws -> String? {
+    private func notice(ofImageFor architecture: String, on own: String) throws -> String? {
         let json = Data("{\"Id\": \"sha256:1\", \"Architecture\": \"\(architecture)\"}".utf8)
         let stored = try JSONDecoder.engine.decode(StoredImage.self, from: json)
-        return ImagePull.refusal(of: stored, for: ContainerSpecification(image: "site:1"), on: own)
+        return ImagePull.notice(about: stored, for: ContainerSpecification(image: "site:1"), on: own)
     }
 
-    @Test func aNodeRefusesAnImageOfAnotherArchitecture() throws {
-        let text: String = try refusal(ofImageFor: "amd64", on: "arm64") ?? ""
+    @Test func anImageOfAnotherArchitectureGetsANotice() throws {
+        let text: String = try notice(ofImageFor: "amd64", on: "arm64") ?? ""
         #expect(text.hasPrefix("image site:1 is for amd64, and this node is arm64; "))
         #expect(text.contains("requirements.labels"))
     }
 
     @Test(arguments: ["amd64", "386", "", "unknown"])
-    func aNodeRunsItsOwnImagesAndThoseThatNameNoCPU(architecture: String) throws {
-        let text: String? = try refusal(ofImageFor: architecture, on: "amd64")
+    func aNodesOwnImagesAndThoseThatNameNoCPUGetNone(architecture: String) throws {
+        let text: String? = try notice(ofImageFor: architecture, on: "amd64")
         #expect(text == nil)
-    }
-
-    @Test(arguments: [("qemu-aarch64", true), ("rosetta", true), ("python3.11", false)])
-    func anEmulatorIsKnownByItsHandler(handler: String, isEmulator: Bool) throws {
-        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("binfmt-\(UUID())")
-        #expect(!ImagePull.hasEmulator(registeredIn: folder.path))
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        for name in ["register", "status", handler] { try Data().write(to: folder.appendingPathComponent(name)) }
-        #expect(ImagePull.hasEmulator(registeredIn: folder.path) == isEmulator)
     }
 
     @Test(arguments: [
