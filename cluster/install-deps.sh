@@ -181,7 +181,8 @@ unpack_from_debian() {
     [[ ! -x $folder/usr/bin/$program && ! -x $folder/bin/$program ]] || return 0
     begins "$program of Debian's suite $suite, into $2" || return 0
     # shellcheck disable=SC2016
-    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' |
+        grep -E '/debian(\.list|/packages)?/$' | sed -n 1p) ||
         die "apt has no source for Debian 12's main archive, whose mirror would also have the suite $suite; add one and try again"
     rm -rf "$folder" "$folder.part"
     mkdir -p "$folder.part/lists/partial"

@@ -22,7 +22,8 @@ download() {
     local draft=$arm/$1.part mirror
     echo "unpacking Debian's packages into .build-arm/$1"
     # shellcheck disable=SC2016
-    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' |
+        grep -E '/debian(\.list|/packages)?/$' | sed -n 1p) ||
         die "apt has no source for Debian 12's main archive, whose mirror would also have the suite $2; add one and try again"
     rm -rf "$draft/content"
     mkdir -p "$draft"/{lists/partial,partial,content}

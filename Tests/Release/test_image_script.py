@@ -98,6 +98,13 @@ def test_each_folder_that_megam_needs_is_mounted_once(desk: Desk) -> None:
     assert f"{remote}:{remote}" in desk.values("--volume")
 
 
+@pytest.mark.parametrize("system", ["Linux", "Darwin"])
+def test_macos_mounts_no_unshared_folder_for_a_missing_file(desk: Desk, system: str) -> None:
+    desk.use(system, "podman")
+    desk.megam("/var/no-such-file")
+    assert ("/var:/var" in desk.values("--volume")) == (system == "Linux")
+
+
 @pytest.mark.parametrize(
     ("system", "engine", "options", "agent", "names_user"),
     [

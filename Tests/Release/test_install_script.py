@@ -116,6 +116,7 @@ def test_macos_gets_the_image_whose_openssl_checks_the_signature(repository: Rep
     # This docker runs the commands of a container with the real OpenSSL.
     docker = f"""case $* in
         load) cat >"$HOME/image" ;;
+        "image inspect"*) [ -e "$HOME/image" ] ;;
         rmi*) rm "$HOME/image" ;;
         *--entrypoint*) for last; do :; done; cd "$(mktemp -d -p "$HOME")" && PATH={os.defpath} sh -c "$last" ;;
     esac"""
@@ -129,6 +130,8 @@ def test_macos_gets_the_image_whose_openssl_checks_the_signature(repository: Rep
 
     assert "is pinned" in mac.install(repository.dist)
     assert mac.program.read_text() == (repository.dist / "megam.sh").read_text()
+    shutil.copy(next(repository.dist.glob("*-image-arm64.tar")), forged)
+    assert "no right signature" in mac.install(forged, code=1)
     with tarfile.open(mac.home / "image") as image:
         manifest, config, layer = (image.extractfile(name) for name in ("manifest.json", "config.json", "layer.tar.gz"))
         assert manifest and config and layer

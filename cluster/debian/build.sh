@@ -25,7 +25,7 @@ umask 022
 version() {
     local own commit
     own=$("$programs/gulpd" --version | sed -n 's/^gulpd Version: //p')
-    commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d.%H%M%S --format=+git%cd.%h 2>/dev/null) || commit=""
+    commit=$(TZ=UTC git log -1 --abbrev=8 --date=format-local:%Y%m%d.%H%M%S --format=+git%cd.%h 2>/dev/null) || commit=""
     echo "$own$commit"
 }
 version=${PACKAGE_VERSION:-$(version)}${PACKAGE_SUFFIX:-}

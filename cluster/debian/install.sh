@@ -88,6 +88,7 @@ load_image() {
     [ -n "$engine" ] || die "on macOS megam runs in a container, but neither docker nor podman answers; install one, and start it"
     name=$(files_ending "-image-$architecture.tar")
     fetch "$name"
+    if "$engine" image inspect "$image" >/dev/null 2>&1 </dev/null; then had_image=true; else had_image=false; fi
     "$engine" load <"$work/$name" >/dev/null || die "$engine cannot load $name; correct the cause, and run this script again"
 }
 
@@ -103,7 +104,8 @@ is_signed() {
     tar -c -f - -C "$work" key message SHA256SUMS.sig |
         "$engine" run --rm --interactive --pull never --network none --workdir /tmp --entrypoint sh "$image" -c "tar -x -o -f - && $verify" >/dev/null &&
         return
-    "$engine" rmi "$image" >/dev/null 2>&1
+    # An installed megam of the same build needs its image.
+    $had_image || "$engine" rmi "$image" >/dev/null 2>&1
     return 1
 }
 

@@ -88,6 +88,11 @@ command_line() {
     for argument in "${MEGAM_CACERT:-}" "${SSL_CERT_FILE:-}" "$@"; do
         # The words after -- are a command for an instance.
         case $argument in --) break ;; -*=*) argument=${argument#*=} ;; esac
+        # A path that does not exist may be one in an instance, and an engine on macOS refuses to mount a folder such as /opt.
+        case $(uname -s)$argument in
+        Darwin/Users/* | Darwin/Volumes/* | Darwin/private/* | Darwin/tmp/*) ;;
+        Darwin/*) [ -e "$argument" ] || continue ;;
+        esac
         case $argument in */* | ..) share "$argument" ;; esac
     done
     words "$image"
