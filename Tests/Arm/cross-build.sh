@@ -62,9 +62,10 @@ newer_libc=$tools/newer_libc-$(cksum <Tests/Arm/newer_libc.c | cut -d ' ' -f 1).
 [ -e "$newer_libc" ] || clang --target=aarch64-linux-gnu --sysroot="$root" -std=gnu17 -O2 -fPIC -c Tests/Arm/newer_libc.c -o "$newer_libc"
 
 [ $# != 0 ] || set -- --target ShippedPrograms
-# Debian's compiler verifies its intermediate code, and that check fails on GuardProcess.init.
+# Debian's compiler has assertions. Its verifier fails on GuardProcess.init, and the pass UsePrespecialized on the module Snapshots.
+workarounds=(-Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -Xllvm -Xswiftc -sil-disable-pass=UsePrespecialized)
 cluster/build/swiftpm quick build --swift-sdks-path "$arm/sdks" --swift-sdk arm --static-swift-stdlib \
-    --pkg-config-path "$root/usr/lib/aarch64-linux-gnu/pkgconfig" -Xlinker "$newer_libc" -Xswiftc -Xfrontend -Xswiftc -sil-verify-none "$@"
+    --pkg-config-path "$root/usr/lib/aarch64-linux-gnu/pkgconfig" -Xlinker "$newer_libc" "${workarounds[@]}" "$@"
 
 # This machine cannot start a program for arm64 by itself, so each gets a script. The program stands beside its script, because
 # gulpd takes its role from its file's name and starts the gulp-guard of its folder.

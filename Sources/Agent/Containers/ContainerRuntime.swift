@@ -124,9 +124,9 @@ package final class ContainerRuntime: Runtime {
         func cleaned(_ path: String) -> String {
             "/" + path.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
         }
-        let mounted =
-            (component.volumes ?? []).compactMap(\.path) + (component.container?.mounts ?? []).map(\.path)
-            + (component.container?.options?.tmpfs ?? [:]).keys
+        var mounted: [String] = (component.volumes ?? []).compactMap(\.path)
+        mounted += (component.container?.mounts ?? []).map(\.path)
+        mounted += (component.container?.options?.tmpfs ?? [:]).keys
         let paths = Set((image.volumes ?? [:]).keys.map(cleaned)).subtracting(mounted.map(cleaned) + ["/"])
         return Array(
             paths.filter { !($0 + "/").hasPrefix("/megam/") && ContainerSettings.Mount.isSafe($0) }.sorted().prefix(

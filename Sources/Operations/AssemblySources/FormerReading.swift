@@ -119,7 +119,8 @@ extension SourceFile {
             Self.warning(aboutList: own.errors, readAs: former.fileNames)
             + "; an assembly that already runs by the list is refused instead"
         result.warnings =
-            [Remark(file: shownName, element: "", text: text, message: text)] + own.errors.dropFirst() + result.warnings
+            [Remark(file: shownName, element: "", text: text, message: text)] + Array(own.errors.dropFirst())
+            + result.warnings
         return result
     }
 

@@ -123,7 +123,7 @@ package struct ChannelOrder: Codable, Sendable {
         else {
             throw .field("login", "give a name without spaces or colons")
         }
-        let recipients = (to ?? []).flatMap { $0.split { $0 == "," || $0 == " " }.map(String.init) }
+        let recipients: [String] = (to ?? []).flatMap { $0.split { $0 == "," || $0 == " " }.map(String.init) }
         guard (1...20).contains(recipients.count), recipients.allSatisfy(Self.isMailAddress) else {
             throw .field("to", "give 1 to 20 addresses such as ops@example.com, in ASCII and without a name")
         }

@@ -6,7 +6,7 @@ extension ProxyCommand {
         var flags = takeFlags(from: &rest)
         guard let kind = rest.popFirst().flatMap(Kind.init) else { return nil }
         flags += takeFlags(from: &rest)
-        return (kind, Array(rest.prefix(1)) + flags + rest.dropFirst())
+        return (kind, Array(rest.prefix(1)) + flags + Array(rest.dropFirst()))
     }
 
     /// Takes the leading flags with their values, so that `--name gateway` names no command.

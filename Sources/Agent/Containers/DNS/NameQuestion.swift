@@ -50,6 +50,6 @@ package struct NameQuestion {
     private func reply(code: UInt8, record: [UInt8]) -> [UInt8] {
         let flags: [UInt8] = [0x80 | asked[2] & 1, 0x80 | code]
         let counts: [UInt8] = [0, 1, 0, record.isEmpty ? 0 : 1, 0, 0, 0, 0]
-        return Array(asked.prefix(2)) + flags + counts + asked.dropFirst(Self.headerBytes) + record
+        return Array(asked.prefix(2)) + flags + counts + Array(asked.dropFirst(Self.headerBytes)) + record
     }
 }
