@@ -134,28 +134,29 @@ struct HostPlan: Sendable {
         }
         let forwarding = each(inner.filter { $0 != NetworkSettings.interface }, "iifname")
         let arriving = each([NetworkSettings.interface], "iifname") + nodeRules("saddr", Self.marking)
-        return innerCallers + [
-            .init("closed", ["ct state new drop"]),
-            .init("node_ports", Self.portRules(for: facts.nodePorts) + Self.portRules(for: facts.declared)),
-            .init("published", arriving + outsideRules),
-            .init("translated", toOurs),
-            .init(
+        let ownChains: [FilterChain] = [
+            FilterChain("closed", ["ct state new drop"]),
+            FilterChain("node_ports", Self.portRules(for: facts.nodePorts) + Self.portRules(for: facts.declared)),
+            FilterChain("published", arriving + outsideRules),
+            FilterChain("translated", toOurs),
+            FilterChain(
                 "input", hook: "filter hook input priority -400",
                 start + toNode + nodeRules("saddr", "goto node_ports")),
-            .init(
+            FilterChain(
                 "output", hook: "filter hook output priority -190",
                 start + each(inner, "oifname") + ["ip daddr \(Naming.range) \(Self.marking)"]
                     + nodeRules("daddr", "goto node_ports")),
-            .init(
+            FilterChain(
                 "forward", hook: "filter hook forward priority -400",
                 start + forwarding
                     + each(facts.bridgeNames, "meta nfproto ipv4 ct status dnat oifname", "goto translated")),
             // A local call to a published port gets the container's address only by DNAT, at priority -100. This chain runs
             // after that, so it can mark the call's first packet.
-            .init(
+            FilterChain(
                 "output_translated", hook: "filter hook output priority -90",
                 start + facts.bridges.map { "ct status dnat ip daddr \($0.subnet) \(Self.marking)" }),
         ]
+        return innerCallers + ownChains
     }
 
     // MARK: The engine's rules

@@ -43,38 +43,39 @@ extension OverlayPlan {
                 rule(over: one.callers.map(\.description)) { "ip daddr \(containers) ip saddr \($0) accept" }
             }
         }
-        return outerChains + [
-            .init("leaving", leaving + ["drop"]),
-            .init("arriving", [Self.known, "\(isMirrored) accept"] + arriving + ["drop"]),
-            .init("for_node", [Self.known, "drop"]),
+        let ownChains: [FilterChain] = [
+            FilterChain("leaving", leaving + ["drop"]),
+            FilterChain("arriving", [Self.known, "\(isMirrored) accept"] + arriving + ["drop"]),
+            FilterChain("for_node", [Self.known, "drop"]),
             // The probe's node sees the mirrored datagram as the answer to its own, so its firewall lets it in.
-            .init(
+            FilterChain(
                 "overlay_mirror", hook: "filter hook prerouting priority -310",
                 rule(over: peers.values.map(\.subnet.link.description)) {
                     "iifname \(name) ip saddr \($0) ip daddr \(own.mirror) meta l4proto udp notrack ip daddr set ip saddr"
                 }),
-            .init(
+            FilterChain(
                 "overlay_input", hook: "filter hook input priority -20",
                 ["\(Self.isVXLAN) goto from_peer", "iifname \(name) goto for_node"]),
-            .init("overlay_output", hook: "filter hook output priority -20", toPeers),
-            .init(
+            FilterChain("overlay_output", hook: "filter hook output priority -20", toPeers),
+            FilterChain(
                 "overlay_forward", hook: "filter hook forward priority -20",
                 // A container does not know the overlay's MTU.
                 ["oifname \(name) tcp flags & syn == syn tcp option maxseg size set rt mtu"]
                     + ["iifname \(name) goto arriving"] + toPeers),
             // The first rule comes before the engine's masquerading, and so keeps a container's address.
-            .init(
+            FilterChain(
                 "overlay_source", hook: "nat hook postrouting priority 85",
                 [
                     "oifname \(name) ip saddr \(own.containers.lowerBound)-\(own.containers.upperBound) snat ip to ip saddr",
                     "oifname \(name) snat ip to \(own.link)",
                 ]),
             // Before the routes are there, a packet would take the default route.
-            .init(
+            FilterChain(
                 "overlay_out", hook: "filter hook postrouting priority 180",
                 ["\(isMirrored) ip saddr set \(own.mirror)", "oifname \(name) meta mark set \(Self.mark) accept"]
                     + rule(over: subnets) { "ip daddr \($0) drop" }),
         ]
+        return outerChains + ownChains
     }
 
     /// Accept VXLAN only from the peers, and from each only with the addresses of its own subnet.

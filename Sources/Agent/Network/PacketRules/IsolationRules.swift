@@ -59,31 +59,33 @@ struct IsolationRules {
         // Other firewalls give the bits of a packet's mark meanings of their own.
         let unmarking = rule(over: all.callers.map { "\($0.packetMark)" }) { "meta mark \($0) meta mark set 0" }
         let starting: [String] = exceptTunnel + ["ct state new jump from_process"] + unmarking
-        return tags.flatMap(chains) + containerChains + nodeChains + [
-            .init("as_\(stranger)", [Self.marking(stranger)]),
-            .init(
+        let ownChains: [FilterChain] = [
+            FilterChain("as_\(stranger)", [Self.marking(stranger)]),
+            FilterChain(
                 "ports",
                 // A file may declare the port of a service that listens only on loopback, such as the machine's resolver.
                 (all.place == nil ? [] : ["ip daddr 127.0.0.0/8 return", "ip6 daddr ::1 return"]) + guestRules
                     + rule(over: ports.map { "\($0.element) : jump port_of_\($1.rawValue)" }) {
                         "meta l4proto . th dport vmap \($0)"
                     }),
-            .init("from_process", [Self.onlyStarts] + tagging + [checkPorts]),
-            .init("from_elsewhere", [Self.onlyStarts, "iif != lo jump caller", checkPorts]),
-            .init("caller", ["\(all.isBridge("iif")) goto from_container", "goto from_node"]),
-            .init(
+            FilterChain("from_process", [Self.onlyStarts] + tagging + [checkPorts]),
+            FilterChain("from_elsewhere", [Self.onlyStarts, "iif != lo jump caller", checkPorts]),
+            FilterChain("caller", ["\(all.isBridge("iif")) goto from_container", "goto from_node"]),
+            FilterChain(
                 "walls_output", hook: "filter hook output priority -150",
                 starting
                     + (byUser("user_of") + cut([FilterRules.checkingCookie])).map { "\(isAnswer) \($0)" }),
-            .init(
+            FilterChain(
                 "walls_in", hook: "filter hook prerouting priority -160",
                 exceptTunnel + [
                     "ct state new jump from_elsewhere", "\(isAnswer) \(all.isBridge("iif")) jump container_answers",
                 ]),
             // A call to a name's virtual address is translated to a port of this node only after the chains above. So check
             // the ports again at the hook `input`.
-            .init("walls_input", hook: "filter hook input priority -160", ["ct state new \(Self.isTagged) jump ports"]),
+            FilterChain(
+                "walls_input", hook: "filter hook input priority -160", ["ct state new \(Self.isTagged) jump ports"]),
         ]
+        return tags.flatMap(chains) + containerChains + nodeChains + ownChains
     }
 
     /// A call that the node makes for an organisation counts as one of its components'.

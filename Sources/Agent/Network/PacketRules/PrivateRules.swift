@@ -66,14 +66,15 @@ struct PrivateRules {
     /// A process may listen at ports that its file does not declare.
     private var answersOfProcesses: [String] {
         let published = all.residents.flatMap { one in one.published.map { "\(one.user) . \($0.element)" } }
-        return ["ct direction original accept", "oifname \(Self.tunnel) accept"] + inside
-            + rule(over: published) { "meta skuid . meta l4proto . th sport \($0) accept" }
-            // Judge only TCP packets with SYN. If connection tracking has missed a connection's start, it may take a
-            // caller's later packets for a server's replies.
-            + ["tcp flags & syn == 0 accept"]
-            + rule(over: all.residents.map { "\($0.user)" }) { "meta skuid \($0) goto private_refuse" }
-            + rule(over: all.residents.flatMap(\.published).map(\.element)) { "meta l4proto . th sport \($0) accept" }
-            + [FilterRules.checkingCookie]
+        var answers: [String] = ["ct direction original accept", "oifname \(Self.tunnel) accept"] + inside
+        answers += rule(over: published) { "meta skuid . meta l4proto . th sport \($0) accept" }
+        // Judge only TCP packets with SYN. If connection tracking has missed a connection's start, it may take a
+        // caller's later packets for a server's replies.
+        answers.append("tcp flags & syn == 0 accept")
+        answers += rule(over: all.residents.map { "\($0.user)" }) { "meta skuid \($0) goto private_refuse" }
+        let ports = all.residents.flatMap(\.published).map(\.element)
+        answers += rule(over: ports) { "meta l4proto . th sport \($0) accept" }
+        return answers + [FilterRules.checkingCookie]
     }
 
     private var inside: [String] {

@@ -66,7 +66,7 @@ struct SearchCommand: StoreCommand {
             let isOption = word.wholeMatch(of: /-|--.*|-[Coh](=.*)?|-C[0-9]+|-o(json|yaml|table)/) != nil
             if word.hasPrefix("-"), !isOption, !isValue { excluded.append(word) } else { kept.append(word) }
         }
-        return excluded.isEmpty ? arguments : kept + ["--"] + excluded + arguments.dropFirst(head.count + 1)
+        return excluded.isEmpty ? arguments : kept + ["--"] + excluded + Array(arguments.dropFirst(head.count + 1))
     }
 
     func validate() throws {
