@@ -130,10 +130,12 @@ def test_macos_gets_the_image_whose_openssl_checks_the_signature(repository: Rep
 
     assert "is pinned" in mac.install(repository.dist)
     assert mac.program.read_text() == (repository.dist / "megam.sh").read_text()
-    shutil.copy(next(repository.dist.glob("*-image-arm64.tar")), forged)
-    assert "no right signature" in mac.install(forged, code=1)
     with tarfile.open(mac.home / "image") as image:
         manifest, config, layer = (image.extractfile(name) for name in ("manifest.json", "config.json", "layer.tar.gz"))
         assert manifest and config and layer
         assert f"image='{json.load(manifest)[0]['RepoTags'][0]}'" in mac.program.read_text()
         assert json.load(config)["architecture"] == "arm64" and b"megam 1.0 for arm64" in gzip.decompress(layer.read())
+
+    # The installed megam still needs its image.
+    shutil.copy(next(repository.dist.glob("*-image-arm64.tar")), forged)
+    assert "no right signature" in mac.install(forged, code=1) and (mac.home / "image").exists()

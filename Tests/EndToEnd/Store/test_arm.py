@@ -30,7 +30,8 @@ def arm_services(arm: Server, server: Server, tmp_path: Path) -> Path:
     native = Path(server.binary).parent
     for name in ("gulpd", "megamd", "megam-gateway", "megam-analytics"):
         (tmp_path / name).symlink_to(EMULATED / name)
-    (tmp_path / "gulpctl").symlink_to(native / "gulpctl")
+    for name in ("gulpctl", "gulp-guard"):
+        (tmp_path / name).symlink_to(native / name)
     # The check finds commands and flags by `--help`.
     (tmp_path / "megam").write_text(f'#!/bin/bash\nexec "{native}/megam" "${{@/%--help/--help-hidden}}"\n')
     (tmp_path / "megam").chmod(0o755)
@@ -95,4 +96,5 @@ def test_a_platform_that_amd64_stored_opens(arm_services: Path, commit: str) -> 
 @pytest.mark.parametrize("commit", ["c0a773d", "aaaa965", "df5d36f"])
 def test_a_secure_platform_that_amd64_stored_opens(arm_services: Path, commit: str) -> None:
     script, data = shared_data("released", "secure_platform.sh"), shared_data("released", commit)
-    assert commit in check("bash", script, "check", data, BIN=str(arm_services))
+    # The emulator tells a process another start time than the kernel's, so `megam exec` would not recognise an emulated guard.
+    assert commit in check("bash", script, "check", data, BIN=str(arm_services), GULPD_AGENT_GUARD=str(arm_services / "gulp-guard"))
