@@ -98,6 +98,15 @@ def test_each_folder_that_megam_needs_is_mounted_once(desk: Desk) -> None:
     assert f"{remote}:{remote}" in desk.values("--volume")
 
 
+def test_a_linked_file_is_mounted_and_a_hidden_one_is_named(desk: Desk) -> None:
+    other = desk.folder / "other"
+    other.mkdir()
+    (desk.project / "link").symlink_to(other / "secret")
+    assert "warning" not in desk.megam("--file", "link", "--", "/etc/passwd")
+    assert f"{other}:{other}" in desk.values("--volume")
+    assert "cannot see your /etc/passwd" in desk.megam("--file=/etc/passwd")
+
+
 @pytest.mark.parametrize("system", ["Linux", "Darwin"])
 def test_macos_mounts_no_unshared_folder_for_a_missing_file(desk: Desk, system: str) -> None:
     desk.use(system, "podman")

@@ -230,7 +230,7 @@ main() {
     esac
     case " $architectures " in
     *" $architecture "*) ;;
-    *) die "this build has nothing for $architecture, only for: $architectures; take a release that has $architecture, or build the sources" ;;
+    *) die "this build has nothing for $architecture, only for: $architectures; take a release that has $architecture, or build the sources on a Debian for $architecture" ;;
     esac
 
     umask 022

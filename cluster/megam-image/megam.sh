@@ -94,6 +94,13 @@ command_line() {
         Darwin/*) [ -e "$argument" ] || continue ;;
         esac
         case $argument in */* | ..) share "$argument" ;; esac
+        case $argument in /dev/*) ;; *) [ ! -L "$argument" ] || share "$(readlink -f -- "$argument")" ;; esac
+    done
+    for argument; do
+        [ "$argument" != -- ] || break
+        file=${argument#-*=}
+        case $file in /etc/* | /dev/fd/*) ;; *) continue ;; esac
+        if [ -e "$file" ] && is_system "${file%/*}"; then echo "megam: warning: the container cannot see your $file; copy it to your home" >&2; fi
     done
     words "$image"
 }
