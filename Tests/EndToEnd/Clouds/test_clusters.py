@@ -136,7 +136,7 @@ def test_an_upgrade_needs_the_packages_of_each_pools_architecture(laptop: Laptop
 
     amd64 = [file.name for file in laptop.packages.iterdir()]
     refusal = admin.post("/v2/upgrade", json=order(amd64))
-    assert refusal.status_code == 400
+    assert refusal.status_code == 422
     assert re.search(r"the pool cheap needs gulpd_\S+_arm64.deb, which they lack; name a release", refusal.text)
     assert admin.ok("GET", "/v2/rollout").get("rollout") is None
     both = amd64 + [name.replace("amd64", "arm64") for name in amd64]
