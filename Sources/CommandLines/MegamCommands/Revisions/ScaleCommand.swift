@@ -17,26 +17,42 @@ struct ScaleCommand: StoreCommand {
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
-    private var name: String? { words.first.flatMap { $0.contains("=") ? nil : $0 } }
-    private var counts: ArraySlice<String> { words.dropFirst(name == nil ? 0 : 1) }
-
     func validate() throws {
-        try ProjectFolder.validate(given: name)
-        if counts.isEmpty { throw ValidationError("give a count, such as web=3") }
+        let request = try ScaleWords(words)
+        try ProjectFolder.validate(given: request.assembly)
+        if request.counts.isEmpty { throw ValidationError("give a count, such as web=3") }
     }
 
     func run(in session: Session) async throws {
-        var wanted: [String: Int] = [:]
-        for text in counts {
+        let request = try ScaleWords(words)
+        let name = try await session.assembly(named: request.assembly, announcing: true)
+        try await session.finish(session.cluster.scale(name, to: request.counts), waiting)
+    }
+}
+
+/// The arguments of `megam scale`. A component may have its full name, as in `shop.web=3`.
+struct ScaleWords {
+    private(set) var assembly: String?
+    private(set) var counts: [String: Int] = [:]
+
+    init(_ words: [String]) throws {
+        assembly = words.first.flatMap { $0.contains("=") ? nil : $0 }
+        for text in words.dropFirst(assembly == nil ? 0 : 1) {
             let parts = text.split(separator: "=", omittingEmptySubsequences: false)
-            guard parts.count == 2, let count = Int(parts[1]) else {
-                throw CommandFailure(.usage, "\"\(text)\" is not COMPONENT=COUNT, such as web=3")
+            let names: [String] = parts[0].split(separator: ".", omittingEmptySubsequences: false).map(String.init)
+            guard parts.count == 2, let count = Int(parts[1]), names.count <= 2, let component = names.last else {
+                throw ValidationError("\"\(printable(text))\" is not COMPONENT=COUNT, such as web=3")
             }
-            guard wanted.updateValue(count, forKey: String(parts[0])) == nil else {
-                throw CommandFailure(.usage, "the count of \(parts[0]) is given twice")
+            if names.count == 2 {
+                if let assembly, assembly != names[0] {
+                    throw ValidationError(
+                        "\(printable(text)) is not a count of \(printable(assembly)); scale one assembly at a time")
+                }
+                assembly = names[0]
+            }
+            guard counts.updateValue(count, forKey: component) == nil else {
+                throw ValidationError("the count of \(printable(component)) is given twice")
             }
         }
-        let name = try await session.assembly(named: self.name, announcing: true)
-        try await session.finish(session.cluster.scale(name, to: wanted), waiting)
     }
 }
