@@ -25,7 +25,7 @@ struct NodesListCommand: StoreCommand {
         let list = try await session.cluster.nodes()
         try session.print(list) {
             var table = Table(
-                "NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES", "STORE", "ADMITTED", "BUILD")
+                "NAME", "STATE", "ZONE", "ADDRESS", "CPU", "CORES", "MEMORY", "INSTANCES", "STORE", "ADMITTED", "BUILD")
             for node in list.nodes {
                 let (used, capacity) = (node.used, node.record.capacity)
                 var state = (node.up ? "up" : "down") + (node.drain == nil ? "" : ",drained")
@@ -34,6 +34,7 @@ struct NodesListCommand: StoreCommand {
                 let builds = Set((system.map { [$0.build] + $0.services.values }) ?? []).sorted()
                 table.add(
                     node.record.name, state, node.record.zone ?? "-", node.record.address,
+                    node.record.architecture ?? "-",
                     "\(Words.cores(used.millicores))/\(Words.cores(capacity.millicores))",
                     "\(Words.bytes(used.memoryBytes))/\(Words.bytes(capacity.memoryBytes))", "\(node.instances)",
                     node.storeRole?.rawValue ?? "-", list.security?.admitted[node.record.name]?.rawValue ?? "-",
@@ -41,6 +42,7 @@ struct NodesListCommand: StoreCommand {
                     notes: node.up && system?.needsReboot == true
                         ? ["waits for a reboot: megam nodes reboot --waiting"] : [])
             }
+            if Set(list.nodes.compactMap(\.record.architecture)).count < 2 { table.remove(column: "CPU") }
             if list.nodes.allSatisfy({ $0.record.system == nil }) { table.remove(column: "BUILD") }
             if list.nodes.allSatisfy({ $0.storeRole == nil }) { table.remove(column: "STORE") }
             if list.security?.admitted.isEmpty != false { table.remove(column: "ADMITTED") }

@@ -5,16 +5,18 @@ import Testing
 
 /// The store has the nodes amd64 and arm64, with their architecture as the label `cpu`. Neither is up, so none can build.
 @Suite struct MixedArchitectureTests {
+    private func node(_ cpu: String) -> NodeRecord {
+        var node = NodeRecord(
+            name: cpu, address: "127.0.0.1", agentAddress: "127.0.0.1:1", labels: ["cpu": cpu],
+            capacity: Resources(millicores: 1_000, memoryBytes: 1 << 30), version: "1")
+        node.architecture = cpu
+        node.features = [Feature.containers.rawValue]
+        return node
+    }
+
     private func withMixedNodes(_ body: (LaunchStore) async throws -> Void) async throws {
         try await withStore { store in
-            for cpu in ["amd64", "arm64"] {
-                var node = NodeRecord(
-                    name: cpu, address: "127.0.0.1", agentAddress: "127.0.0.1:1", labels: ["cpu": cpu],
-                    capacity: Resources(millicores: 1_000, memoryBytes: 1 << 30), version: "1")
-                node.architecture = cpu
-                node.features = [Feature.containers.rawValue]
-                try await store.put(Keys.node(cpu), node)
-            }
+            for cpu in ["amd64", "arm64"] { try await store.put(Keys.node(cpu), node(cpu)) }
             try await body(store.operations)
         }
     }
@@ -25,6 +27,16 @@ import Testing
         web.container?.imageBuild = ImageBuild(context: FileBundle(digest: "0", bytes: 1), dockerfile: "Dockerfile")
         web.requirements.labels["cpu"] = cpu
         return AssemblySpecification(name: "shop", components: [web])
+    }
+
+    @Test func theListOfNodesNamesArchitecturesOnlyIfTheyDiffer() async throws {
+        try await withStore { store in
+            try await store.put(Keys.node("amd64"), node("amd64"))
+            #expect(await store.megam("nodes").output.contains("CPU") == false)
+            try await store.put(Keys.node("arm64"), node("arm64"))
+            let table: String = await store.megam("nodes").output
+            #expect(table.contains("ADDRESS    CPU") && table.contains("127.0.0.1  arm64"), "\(table)")
+        }
     }
 
     @Test func anUpdateDropsAnImageThatItsNodesCannotRun() async throws {
