@@ -97,7 +97,7 @@ extension Cause {
         case .crashLoop where total == 0:
             "\(detail ?? "it cannot start"); \(subject) has not started, and is tried again"
         case .crashLoop:
-            "\(subject) does not stay up: \(detail ?? "it ended \(number) times in a row"); it is started again and again"
+            "\(subject) does not stay up: \(detail ?? "it ended \(number) times in a row"); restarts have not helped"
         case .failing: "\(subject) does not stay up (restarts: \(number))\(details)"
         case .hasFailed: "\(subject) has failed (restarts: \(number))\(details)"
         case .recentCrashes:

@@ -52,7 +52,7 @@ import Testing
         let several = Cause(.severalStuck, count: 1, total: 2, because: [loop])
         #expect(
             several.sentence
-                == "shop.web.0 on n1 does not stay up: ended with exit code 1; it is started again and again; 1 more of "
+                == "shop.web.0 on n1 does not stay up: ended with exit code 1; restarts have not helped; 1 more of "
                 + "2 instances cannot run either; read megam logs shop.web.0; megam deploy or megam update FILE changes it"
         )
         loop.lastLines = []
