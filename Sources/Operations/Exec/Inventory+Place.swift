@@ -16,11 +16,15 @@ extension Inventory {
         guard parts.count == 1 || index != nil else {
             throw OperationError(.invalid, "\"\(wanted.prefix(200))\" is not COMPONENT or COMPONENT.INDEX")
         }
-        let component = try specification.requireComponent(parts[0]).name
+        let component = try specification.requireComponent(parts[0])
         let placed = assignments.filter { slot, _ in
             let instance = slot.instance
-            return instance.assembly == name && instance.component == component
+            return instance.assembly == name && instance.component == component.name
                 && (index ?? instance.index) == instance.index
+        }
+        if let index, placed.isEmpty, !(0..<component.count).contains(index) {
+            throw OperationError(
+                .refused, "\(name).\(component.name) has no instance \(index); megam ps \(name) lists the instances")
         }
         let candidates = placed.compactMap { slot, assignment -> Candidate? in
             guard presences[slot.node] != nil else { return nil }

@@ -272,7 +272,7 @@ def test_mistakes_name_their_fix(world: World, path: str) -> None:
     megam, name = getattr(world, path), world.name
     assert f"{name}.process" in megam(f"exec {name} -- true", 2).err
     assert "did you mean process" in megam(f"exec {name}.proces -- true", 1).err
-    assert "on no live node" in megam(f"exec {name}.process.5 -- true", 1).err
+    assert "has no instance 5" in megam(f"exec {name}.process.5 -- true", 1).err
     assert "put -- before" in megam(f"exec {name}.process ls", 2).err
     assert "not found in" in megam(f"exec {name}.process -- no-such-program", 127).err
     assert megam(f"exec {name}.process -it", 5, typed="exit $((2 + 3))\n").err == ""
