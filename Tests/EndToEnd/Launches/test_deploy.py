@@ -65,7 +65,7 @@ def test_one_command_launches_and_updates_and_the_folder_names_the_assembly(plat
     megam = project(platform, processes.directory, "shop", way)
     name = megam.name
     assert "has no compose.yaml" in megam("deploy", expect=2).err
-    for command in "logs", "stop", "start", "events":
+    for command in "logs", "stop", "start", "events", "backups", "backups run":
         assert "name an assembly" in megam(command, expect=2).err
     megam.write({"megam.yaml": SHOP})
     assert megam("deploy --plan").out.startswith(f"{name}: a new assembly\n")
@@ -87,6 +87,9 @@ def test_one_command_launches_and_updates_and_the_folder_names_the_assembly(plat
     inside = megam("exec -n -- sh -c 'echo $WORD'")
     assert inside.out == "Welcome\n" and f"using {name}," in inside.err
     assert "megam routes add" in megam("open", expect=1).err
+    assert megam("backups").out == f"no component of {name} has `backup`\n"
+    assert f"{name}.web has no backups" in megam("backups run web", expect=1).err
+    assert f"megam show {name} describes" in megam(f"status {name}", expect=2).err
 
     assert re.search(r"(?m)^3 +succeeded +2 ", megam(f"deployments {name}").out)
     shown = megam("deployments show 1 --json").json

@@ -12,7 +12,16 @@ struct StatusCommand: StoreCommand {
     /// `-o json` has all rows.
     private static let mostRows = 5
 
+    /// It is always refused, with better advice than the parser gives for an unexpected word.
+    @Argument(help: .private)
+    var name: String?
+
     @OptionGroup var global: GlobalOptions
+
+    func validate() throws {
+        guard let name else { return }
+        throw ValidationError("status shows the whole cluster; megam show \(printable(name)) describes an assembly")
+    }
 
     func run(in session: Session) async throws {
         let status = try await session.incidents.status()

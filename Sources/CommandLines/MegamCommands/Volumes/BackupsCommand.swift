@@ -18,21 +18,24 @@ struct BackupsListCommand: StoreCommand {
         commandName: "list", abstract: "List an assembly's backups, and how the last attempt went.",
         discussion: CommandStatus.help)
 
-    @Argument(help: "The assembly.")
-    var name: String
+    @Argument(help: "The assembly (default: that of the project in this folder).")
+    var name: String?
 
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try await session.assembly(named: self.name)
         let all = try await session.cluster.backups(of: name)
         var parts: [String] = all.isEmpty ? ["no component of \(name) has `backup`\n"] : all.map(Self.text)
-        if session.format == .table, let drills = await drillText(in: session) { parts.append(drills) }
+        if session.format == .table, let drills = await drillText(of: name, in: session) { parts.append(drills) }
         try session.print(all) { parts.joined(separator: "\n") }
         session.warn(all.flatMap(\.warnings))
     }
 
     /// A backup that was verified may fail its drill later. An older gateway, or a limited key, gives no drills.
-    private func drillText(in session: Session) async -> String? {
+    private func drillText(of name: String, in session: Session) async -> String? {
         var lines: [String] = []
         if let status = try? await session.cluster.drillStatus(of: name) {
             lines.append("last      \(status.last.words(at: .now))")
@@ -78,8 +81,11 @@ struct BackupsRunCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Back an instance's volumes up now.", discussion: CommandStatus.help)
 
-    @Argument(help: "An instance, or an assembly or a component in which only one thing has backups.")
-    var name: String
+    @Argument(
+        help:
+            "An instance, or an assembly or a component in which only one thing has backups (default: the project in this folder)."
+    )
+    var name: String?
 
     @Flag(help: "Send again what a damaged repository has lost, and delete the backups that still lack data.")
     var repair = false
@@ -87,10 +93,13 @@ struct BackupsRunCommand: StoreCommand {
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
-    func validate() throws { try BackupOwner.validate(name) }
+    func validate() throws {
+        try ProjectFolder.validate(given: name)
+        if let name { try BackupOwner.validate(name) }
+    }
 
     func run(in session: Session) async throws {
-        let instance = try await BackupOwner.find(name, in: session)
+        let instance = try await BackupOwner.find(session.subject(named: name, announcing: true), in: session)
         let earlier = waiting.wait ? try await Self.state(of: instance, session) : nil
         let started = try await repair ? session.cluster.repairBackups(of: instance) : session.cluster.backUp(instance)
         if session.format == .table { session.progress("backing \(instance) up on \(started.node)") }
