@@ -9,7 +9,7 @@
 /// - `swift run fuzz NAME FILE…` runs single inputs, for instance those that one of the two left behind.
 public struct FuzzTarget: Sendable, CustomStringConvertible {
     public let name: String
-    /// The number of mutations that `FuzzTests` runs. It is lower where an input costs much.
+    /// `FuzzTests` runs a fixed share or multiple of this many mutations. It is lower where an input costs much.
     public var mutations: Int = 20_000
     public let run: @Sendable ([UInt8]) throws -> Void
 

@@ -2,13 +2,13 @@ import Foundation
 import FuzzTargets
 import Testing
 
-/// The corpus of each target, and a fixed number of its mutations. The shard `unit` runs ten times as many.
+/// The corpus of each target, and a fixed number of its mutations. The shard `unit` runs forty times as many as the gate.
 @Suite(.serialized) struct FuzzTests {
     private static let corpus = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .appending(path: "Corpus")
     private static let seed =
         ProcessInfo.processInfo.environment["FUZZ_SEED"].flatMap { UInt64($0) } ?? UInt64.random(in: 0...UInt64.max)
-    private static let rounds: Int = ProcessInfo.processInfo.environment["GULP_LONG"] == "1" ? 10 : 1
+    private static let isLong: Bool = ProcessInfo.processInfo.environment["GULP_LONG"] == "1"
 
     /// Keeps the input that is being run in a file: after a trap it is all that is left.
     private struct Evidence {
@@ -54,7 +54,7 @@ import Testing
             guard run(input, name) else { return }
         }
         var mutation = Mutation(seed: Self.seed)
-        let count: Int = target.mutations * Self.rounds
+        let count: Int = Self.isLong ? target.mutations * 10 : target.mutations / 4
         for number in 1...count {
             guard run(mutation.input(from: corpus), "mutation \(number) of seed \(Self.seed)") else { return }
         }

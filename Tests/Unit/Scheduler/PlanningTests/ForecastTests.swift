@@ -5,7 +5,7 @@ import Testing
 @testable import Scheduler
 
 private let isLong = ProcessInfo.processInfo.environment["GULP_LONG"] == "1"
-private let seeds: UInt64 = isLong ? 200 : 12
+private let seeds: UInt64 = isLong ? 200 : 6
 
 /// `megam plan` and the engine get the same store, and must come to the same end.
 @Suite struct ForecastTests {

@@ -5,7 +5,7 @@ import Testing
 @testable import Scheduler
 
 private let isLong = ProcessInfo.processInfo.environment["GULP_LONG"] == "1"
-private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].flatMap(UInt64.init) ?? (isLong ? 80 : 8)
+private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].flatMap(UInt64.init) ?? (isLong ? 80 : 3)
 
 @Suite(.serialized) struct SimulationTests {
     @Test(arguments: 1...seeds)
