@@ -1,4 +1,4 @@
-# The gate. The shards take hours, so the maintainer runs them, and commits Tests/Runner/passed.txt.
+# The gate and the general shards. The others take hours, so the maintainer runs them, and commits Tests/Runner/passed.txt.
 name: test
 
 on:
@@ -29,3 +29,4 @@ jobs:
       - run: python3 -B cluster/release/versions.py pin
       - run: make test
       - run: make test-system
+      - run: make test-long SHARD='features journey'

@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "Tests/Runner"))
 
 from plan import GATE, SHARDS
-from shard_paths import minutes_of_commits, rule_for, rules, shards_for
+from shard_paths import GENERAL_SHARDS, minutes_of_commits, rule_for, rules, shards_due_after, shards_for
 
 TIERS = {**GATE, **SHARDS}
 # No shard tests these further than the gate does.
@@ -100,7 +100,13 @@ def test_a_swift_test_with_a_long_form_calls_for_the_shard_that_runs_it() -> Non
 def test_every_path_of_the_table_decides_for_some_file_and_every_shard_has_a_subject() -> None:
     deciding = {rule_for(file) for file in tracked_files()}
     assert [rule.pattern for rule in rules() if rule not in deciding] == []
-    assert {shard for rule in rules() for shard in rule.shards} == set(SHARDS)
+    assert {shard for rule in rules() for shard in rule.shards} == set(SHARDS) - set(GENERAL_SHARDS)
+
+
+def test_every_change_but_a_noted_pass_calls_for_the_general_shards_first() -> None:
+    assert shards_due_after("Sources/Agent/Telemetry/Ring.swift") == ("features", "journey", "launches")
+    assert shards_due_after("README.md") == ("features", "journey")
+    assert shards_due_after("Tests/Runner/passed.txt") == ()
 
 
 @pytest.mark.parametrize(

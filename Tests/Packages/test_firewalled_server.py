@@ -1,6 +1,6 @@
 """One server with ufw becomes a cluster by SSH, and serves an application with a database: docs/operate/servers.md.
 
-It is in the gate, so the server has its tools already, and the application needs no build and no certificate.
+Every change calls for it, so it is kept short: the server has its tools already, and the application needs no build and no certificate.
 """
 
 import json
@@ -15,6 +15,8 @@ from debian_mirror import prepare_ufw
 from laptop import PATIENCE, Laptop
 from servers import UFW_ON, Rack
 from waiting import Complaint, wait_until
+
+pytestmark = pytest.mark.long("journey")
 
 
 @pytest.fixture(scope="session")

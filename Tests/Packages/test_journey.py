@@ -21,6 +21,8 @@ from receivers import MailServer, WebReceiver
 from visitors import Visitor
 from waiting import wait_until
 
+pytestmark = pytest.mark.long("journey")
+
 SITE, PAGE = "guestbook.example.test", "megam.example.test"
 DATABASE = "guestbook.db.0"
 

@@ -25,6 +25,8 @@ class Shard(Tier):
     minutes: int = 25
     # CI never has the time for it.
     is_manual: bool = False
+    # It has no subject: every change calls for it, and before the other shards.
+    is_general: bool = False
 
 
 def computing_targets() -> str:
@@ -75,8 +77,8 @@ def tools(level: str) -> Part:
 
 
 def end_to_end(tier: str, workers: int = 4) -> Part:
-    """These tests mostly wait, so several files run side by side."""
-    return python_tests("end-to-end", f'Tests/EndToEnd --tier {tier} -n "${{WORKERS:-{workers}}}" --dist loadfile')
+    """Several files run side by side, in their order. xdist would start files with few tests last, and the slowest are among those."""
+    return python_tests("end-to-end", f'Tests/EndToEnd --tier {tier} -n "${{WORKERS:-{workers}}}" --dist loadfile --no-loadscope-reorder')
 
 
 def conformance(tier: str, variables: str = "") -> Part:
@@ -101,6 +103,7 @@ BUILD_DEBUG = Part("build-debug", f"""
         {SWIFT} build --scratch-path .build-debug -debug-info-format none --product gulpPackageTests""")
 # That build has only the tests.
 QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'
+SHIPPED_PROGRAMS = "PROGRAMS=.build-optimised/release GULP_SHIPPED_PACKAGES=.build/packages"
 LINT = Part("lint", "make --no-print-directory lint")
 # These folders have no pytest.ini.
 LAYOUT = python_tests(
@@ -133,13 +136,13 @@ CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, sim
 BASIC = Tier(
     before=READY,
     parts=[LAYOUT, COMPARER, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
-    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5), simulate_platform(4, repeats=3)],
+    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5)],
 )
 
 SYSTEM = Tier(
     before=[tools("packages"), BUILD],
     parts=[packages("gate"), CHAOS, end_to_end("system", workers=6)],
-    beside=[Part("crash-points", f"{CRASH_POINTS} --seed 1 --every 7"), simulate(100, 25, first=21, start="1005")],
+    beside=[Part("crash-points", f"{CRASH_POINTS} --seed 1 --every 7"), simulate(100, 25, first=21, start="1005"), simulate_platform(2, repeats=2)],
     # The counts depend on how requests are batched.
     after=[Part("counts", COUNTS)],
 )
@@ -150,7 +153,7 @@ GATE = {"basic": BASIC, "system": SYSTEM}
 SHARDS = {
     "shipped": Shard(
         before=[tools("test"), BUILD_OPTIMISED],
-        parts=[packages("gate", "PROGRAMS=.build-optimised/release GULP_SHIPPED_PACKAGES=.build/packages")],
+        parts=[packages("gate", SHIPPED_PROGRAMS), replace(packages("journey", SHIPPED_PROGRAMS), name="journey")],
         after=[Part("counts", f"{COUNTS} --optimised")],
         minutes=46,
         is_manual=True,
@@ -209,4 +212,6 @@ SHARDS = {
         minutes=60,
         is_manual=True,
     ),
+    "features": Shard(SYSTEM.before, [end_to_end("features", workers=6)], minutes=14, is_general=True),
+    "journey": Shard(SYSTEM.before, [packages("journey")], minutes=13, is_general=True),
 }

@@ -20,7 +20,7 @@ from passes import Candidate, Passes, version_of
 from plan import BUILD_FOR_RUN, CHECK, GATE, GATE_SEED, SEED_VARIABLES, SHARDS, Shard
 from report import closing, explanation
 from screen import SCREEN
-from shard_paths import shards_for
+from shard_paths import shards_due_after
 
 LOGS = ROOT / ".build/logs"
 # The tiers with fixed seeds, and their targets in the Makefile.
@@ -148,7 +148,7 @@ def main() -> int:
     """Returns 1 when anything failed."""
     asked, start = arguments(), time.monotonic()
     deadline = None if asked.within is None else start + 60 * asked.within
-    passes = Passes(ROOT, SHARDS, shards_for)
+    passes = Passes(ROOT, SHARDS, shards_due_after)
     if asked.tier == "build":
         return build_for_run()
     if asked.tier == "candidate":

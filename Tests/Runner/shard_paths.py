@@ -16,8 +16,10 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from parts import ROOT
+from passes import FILE as PASSES_FILE
 from plan import SHARDS
 
+GENERAL_SHARDS = tuple(name for name, shard in SHARDS.items() if shard.is_general)
 SUITES = ("EndToEnd", "Conformance", "Oracle", "Packages")
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 MARK = re.compile(r'mark\.long\("([a-z-]+)"\)')
@@ -65,7 +67,7 @@ def shards_of_tests() -> dict[str, tuple[str, ...]]:
     """A file of tests calls for the shards that it names. A module calls for the quickest of the shards that import it most directly."""
     texts = {path: path.read_text() for suite in SUITES for path in (ROOT / "Tests" / suite).rglob("*.py")}
     imports = imports_of_tests(texts)
-    found = {path: tuple(sorted(set(MARK.findall(text)))) for path, text in texts.items() if path.name.startswith("test_")}
+    found = {path: tuple(sorted(set(MARK.findall(text)) - set(GENERAL_SHARDS))) for path, text in texts.items() if path.name.startswith("test_")}
     nearest = found = {path: shards for path, shards in found.items() if shards}
     while nearest:
         users: dict[Path, list[str]] = {}
@@ -79,9 +81,14 @@ def shards_of_tests() -> dict[str, tuple[str, ...]]:
 
 @functools.cache
 def shards_for(file: str) -> tuple[str, ...]:
-    """The shards that a change of this file calls for. Its path is from the repository's folder."""
+    """The shards whose subject has this file. Its path is from the repository's folder."""
     rule = rule_for(file)
     return rule.shards if rule else shards_of_tests().get(file, ())
+
+
+def shards_due_after(file: str) -> tuple[str, ...]:
+    """All shards that a change of this file calls for, the general ones first. Noting a pass calls for none."""
+    return () if file == PASSES_FILE else GENERAL_SHARDS + shards_for(file)
 
 
 def moved_since(commit: str) -> dict[str, str]:

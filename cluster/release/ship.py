@@ -18,7 +18,7 @@ sys.path.insert(0, str(ROOT / "Tests/Runner"))
 import versions
 from passes import Passes, version_of
 from plan import SHARDS
-from shard_paths import shards_for
+from shard_paths import shards_due_after
 
 # These would make packages in another way than the shard `shipped` has tested. make passes its arguments on in MAKEFLAGS.
 ALTERING_VARIABLES = {
@@ -180,7 +180,7 @@ def main() -> int:
         parser.error("name the key's owner: make ship-packages OWNER='NAME <EMAIL>'; cluster/release/key owner FILE prints it")
     if owner is None and not key:
         parser.error("name your key: make ship KEY=FILE; cluster/release/key new makes one")
-    shipment = Shipment(ROOT, Path(key).expanduser(), Passes(ROOT, SHARDS, shards_for), [each.expanduser() for each in arguments.more_packages])
+    shipment = Shipment(ROOT, Path(key).expanduser(), Passes(ROOT, SHARDS, shards_due_after), [each.expanduser() for each in arguments.more_packages])
     try:
         if owner:
             commit = shipment.build_packages(owner)

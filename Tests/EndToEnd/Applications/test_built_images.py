@@ -95,6 +95,7 @@ def revisions(megam: Laptop, name: str) -> list[int]:
     return sorted(entry["revision"] for entry in megam(f"history {name} -o json").json)
 
 
+@pytest.mark.long("features")
 def test_only_a_limit_deletes_revisions_and_the_others_keep_their_file(server: Server, programs: Programs, processes: Processes) -> None:
     with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
         megam = Laptop(processes.directory, MEGAM_ENDPOINTS=site.store.endpoints)

@@ -135,6 +135,7 @@ def test_refusals_name_their_lines_and_an_override_is_not_passed_over(processes:
     assert "absent.yml is to be merged over this file" in megam("check app/compose.yml -f app/absent.yml", expect=2).err
 
 
+@pytest.mark.long("features")
 def test_a_list_of_files_changes_a_running_assembly_only_at_a_persons_word(server: Server, programs: Programs, processes: Processes) -> None:
     with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site, Platform(site) as platform:
         remote = Laptop(processes.directory / "listed", MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
@@ -165,6 +166,7 @@ def test_a_list_of_files_changes_a_running_assembly_only_at_a_persons_word(serve
             assert "services.app.gpus" in laptop(command, expect=2).err
 
 
+@pytest.mark.long("features")
 def test_a_list_that_is_refused_or_renames_leaves_a_project_as_it_was(server: Server, programs: Programs, processes: Processes) -> None:
     with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site, Platform(site) as platform:
         megam = Laptop(processes.directory / "nested", MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
@@ -221,6 +223,7 @@ def older_gateway(url: str) -> Iterator[str]:
             front.shutdown()
 
 
+@pytest.mark.long("features")
 def test_an_older_gateway_gets_the_project_as_it_reads_it(server: Server, programs: Programs, processes: Processes) -> None:
     with (
         running_site(server, programs, processes, agents=1, engines=1, lease=30) as site,

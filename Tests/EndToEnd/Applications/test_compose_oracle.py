@@ -281,6 +281,7 @@ if PROJECTS:
         assert own == expected
 
 
+@pytest.mark.long("features")
 def test_all_files_convert_alike_by_any_path(tmp_path: Path) -> None:
     assert len(FILES) == 33
     (tmp_path / "link").symlink_to(FOLDER)

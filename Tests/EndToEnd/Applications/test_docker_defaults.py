@@ -64,6 +64,7 @@ def oci_archive(name: str, **settings: Any) -> bytes:
     return packed.getvalue()
 
 
+@pytest.mark.long("features")
 def test_a_lone_service_has_low_ports_its_name_modes_hooks_and_a_route(world: World) -> None:
     web = service(
         user="app", command=["httpd", "-f", "-p", "80", "-h", "/tmp"], expose=["80"], configs=[{"source": "key", "target": "/key", "mode": "0400"}],

@@ -90,6 +90,7 @@ def app(shared: App) -> Iterator[App]:
         yield shared
 
 
+@pytest.mark.long("features")
 def test_scaling_and_rollback_keep_the_build_and_an_update_sees_a_moved_tag(app: App) -> None:
     image = app.push("1").replace(app.registry.public, app.registry.private)
     first = app.registry.digests[app.name]
@@ -113,6 +114,7 @@ def test_scaling_and_rollback_keep_the_build_and_an_update_sees_a_moved_tag(app:
     assert [entry["images"]["web"] for entry in history] == [f"{image}@{build}" for build in (first, first, second, first)]
 
 
+@pytest.mark.long("features")
 def test_an_update_by_input_keeps_the_build(app: App) -> None:
     path = app.file(app.push("1"), env={"WORD": "${word}"})
     path.write_text(json.dumps(json.loads(path.read_text()) | {"inputs": {"word": "a"}}))
@@ -182,6 +184,7 @@ def test_an_unpinned_run_restarts_only_for_another_build(app: App) -> None:
     assert app.pinned()["imageId"] == second
 
 
+@pytest.mark.long("features")
 def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) -> None:
     digest = "sha256:" + "ab" * 32
 
@@ -222,6 +225,7 @@ def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) 
     assert app.pinned()["digest"] == digest
 
 
+@pytest.mark.long("features")
 def test_an_unreachable_registry_is_the_first_word_of_a_launchs_fault(app: App) -> None:
     cause = "the registry 127.0.0.1:1 cannot be reached ("
     assert app.site.megam("launch", app.file("127.0.0.1:1/a/b:1")).err.count(f"warning: {cause}") == 1

@@ -75,6 +75,7 @@ def assert_closed_to(neighbour: Host, computer: Computer) -> None:
     assert "Notes" not in neighbour.run("curl", "--noproxy", "*", "--max-time", "2", f"http://{web}/").stdout
 
 
+@pytest.mark.long("features")
 def test_the_readme_needs_no_registry_and_a_stop_leaves_only_data(computer: Computer, hosts: list[Host]) -> None:
     """The computer has no name server. The first run ends by Ctrl-C, and the second with its terminal."""
     before = computer.state()
@@ -132,6 +133,7 @@ def test_the_manual_leads_to_the_guestbook_where_there_is_a_registry(computer: C
     terminal.interrupt()
 
 
+@pytest.mark.long("features")
 def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Computer) -> None:
     """Root then refuses that data, and a folder that others can change."""
     before = computer.state()
@@ -147,6 +149,7 @@ def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Compu
     assert "ROOT takes 1 or 0" in computer.run("make run ROOT=no", code=2)
 
 
+@pytest.mark.long("features")
 def test_the_samples_run_although_roots_path_has_a_python_that_is_closed_to_them(computer: Computer) -> None:
     computer.run("mkdir bin; ln -s /usr/bin/python3 bin")
     settings = f"{BARE} GULP_SAMPLE=cluster/samples/hello.yaml GULP_CONTAINERS=0 PATH=$PWD/bin:$PATH"
@@ -156,6 +159,7 @@ def test_the_samples_run_although_roots_path_has_a_python_that_is_closed_to_them
     terminal.interrupt()
 
 
+@pytest.mark.long("features")
 def test_where_no_container_starts_it_says_why_and_runs_processes(computer: Computer) -> None:
     """Without cgroups, all programs are there, and only the trial shows that they cannot work."""
     computer.run("mount -t tmpfs -o ro none /sys/fs/cgroup", uid=0)
@@ -169,6 +173,7 @@ def test_where_no_container_starts_it_says_why_and_runs_processes(computer: Comp
     assert computer.state() == before
 
 
+@pytest.mark.long("features")
 def test_ctrl_c_during_a_build_leaves_only_the_computers_own_container(computer: Computer) -> None:
     """The computer's podman shares chains of iptables and the folder of namespaces with the run's."""
     (computer.checkout / "box.tar").write_bytes(busybox_layer())

@@ -73,6 +73,7 @@ def fleet(hosts: list[Host], programs: Programs, processes: Processes) -> Iterat
     fleet.end()
 
 
+@pytest.mark.long("features")
 def test_two_assemblies_reach_their_own_database_at_the_same_port_of_one_node(fleet: Fleet) -> None:
     fleet.start()
     web = IDLE | on("vm2") | {"command": ["sh", "-c", "echo $URL $MODE; exec sleep 1000"], "binds": ["db"]}

@@ -23,6 +23,7 @@ def primary(choice: Path) -> dict:
     return {"command": ["sh", "-c", f'test "$(cat {choice})" = "$MEGAM_INDEX"'], "interval": "200ms", "threshold": 1}
 
 
+@pytest.mark.long("features")
 def test_a_route_leads_to_the_primary_through_a_failover_and_an_update(server: Server, programs: Programs, processes: Processes) -> None:
     choice, (port,) = processes.directory / "choice", free_ports(1)
     choice.write_text("0")

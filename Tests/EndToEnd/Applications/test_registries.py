@@ -81,6 +81,7 @@ def site(server: Server, programs: Programs, module_processes: Processes) -> Ite
     made.cluster.close()
 
 
+@pytest.mark.long("features")
 def test_a_login_is_sealed_and_reaches_a_later_worker(site: Site) -> None:
     site.log_in("shop", "default")
     site.cluster.add_worker("w1", *site.agent_flags, url=site.cluster.join_url("worker", "--new", "--labels", "late=yes"))

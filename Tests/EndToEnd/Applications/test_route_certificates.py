@@ -20,7 +20,7 @@ from launch_harness import Answer, Programs, Site
 from platform_harness import Platform
 from waiting import Complaint, no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("certificates need nothing of the store that other tests do not try")
+pytestmark = [pytest.mark.gulpd_only("certificates need nothing of the store that other tests do not try"), pytest.mark.long("features")]
 
 
 @pytest.fixture(scope="module")

@@ -216,6 +216,7 @@ def test_a_run_is_adopted_with_no_line_lost_or_doubled(app: App) -> None:
     assert list(map(int, re.findall(r"line-(\d+)", app.log()))) == list(range(1, 6001))
 
 
+@pytest.mark.long("features")
 def test_the_deadline_kills_a_run_before_the_lease_of_a_dead_agent_ends(app: App) -> None:
     app.launch(SERVE, on_disconnect="stop")
     pid = app.wait("running")["pid"]
@@ -225,6 +226,7 @@ def test_the_deadline_kills_a_run_before_the_lease_of_a_dead_agent_ends(app: App
     app.wait("running", lambda report: report["pid"] != pid)
 
 
+@pytest.mark.long("features")
 def test_a_user_keeps_data_in_a_volume(app: App) -> None:
     script = f"cd $MEGAM_VOLUME_DATA; id -u >>runs; echo RUNS=$(cat runs) >$MEGAM_OUTPUTS; {SERVE}"
     app.launch(script, user="nobody", volumes=["data"])

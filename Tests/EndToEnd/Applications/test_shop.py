@@ -80,6 +80,7 @@ def test_an_update_and_a_rollback_interrupt_no_request(shop: Shop) -> None:
     assert site.report(name, f"{name}.db.0")["pid"] == database
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("victim", ["web.0", "worker.0", "db.0", "the guard of db.0"])
 def test_it_heals_from_the_death_of_a_run(shop: Shop, victim: str) -> None:
     site, instance = shop.site, f"{shop.name}.{victim.split()[-1]}"

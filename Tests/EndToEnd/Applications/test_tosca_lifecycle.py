@@ -14,7 +14,7 @@ from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, freeze, process_environment, process_state, running_site, thaw
 from waiting import Complaint, holds_for, no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
+pytestmark = [pytest.mark.gulpd_only("it tests launches, which the store does not change"), pytest.mark.long("features")]
 
 ADDRESS = {"get_attribute": ["HOST", "private_address"]}
 

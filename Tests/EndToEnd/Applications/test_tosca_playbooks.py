@@ -89,6 +89,7 @@ def play(*tasks: dict) -> str:
     return json.dumps([{"hosts": "all", "gather_facts": False, "tasks": tasks}], indent=1)
 
 
+@pytest.mark.long("features")
 def test_a_playbook_from_a_mapped_import_gets_its_inputs_and_files_and_sets_attributes(site: Site) -> None:
     name = site.name("play")
     folder = site.processes.directory / name

@@ -53,6 +53,7 @@ def launched(site: Site, word: str) -> Template:
     return t
 
 
+@pytest.mark.long("features")
 def test_steps_run_in_order_across_hosts_and_the_exit_code_tells_the_result(site: Site) -> None:
     t = launched(site, "flow")
     service = int((t.folder / "pid").read_text())

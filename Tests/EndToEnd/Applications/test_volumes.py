@@ -21,6 +21,8 @@ from lossy import compile_c
 from platform_harness import Platform
 from waiting import LIMIT_SECONDS, wait_until
 
+pytestmark = pytest.mark.long("features")
+
 NEVER = "0 0 29 2 *"
 PASSWORD = "correct-horse-of-the-repository"
 BIG = random.Random(1).randbytes(2_500_000)

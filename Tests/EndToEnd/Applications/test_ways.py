@@ -45,6 +45,7 @@ def counter(door: Door, listens: bool) -> object:
     return site.write({"name": site.name("shop"), "components": [web]})
 
 
+@pytest.mark.long("features")
 def test_wait_fails_while_the_door_is_frozen_and_the_instance_sees_no_probe(door: Door) -> None:
     site, file = door.agent.site, counter(door, listens=True)
     site.megam("launch", file, "--wait")

@@ -15,7 +15,7 @@ from platform_harness import Platform
 from test_remote_commands import Laptop
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("clouds do not depend on the kind of store")
+pytestmark = [pytest.mark.gulpd_only("clouds do not depend on the kind of store"), pytest.mark.long("features")]
 
 IS_TOO_WIDE = "return [...document.querySelectorAll('html, dialog, .sheet')].some(e => e.scrollWidth > e.clientWidth)"
 

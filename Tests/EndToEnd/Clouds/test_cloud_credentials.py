@@ -18,6 +18,7 @@ pytestmark = pytest.mark.gulpd_only("etcd has no secure clusters")
 FIRST, SECOND = "first-token-7d1f", "second-token-90ac"
 
 
+@pytest.mark.long("features")
 def test_credentials_are_the_callers_and_stay_hidden(server: Server, processes: Processes, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = SecureCluster(server, processes).start()
     voter, cloud = cluster.voters[0], FakeCloud(processes.directory / "cloud.json")

@@ -98,6 +98,7 @@ def store(server: Server, processes: Processes) -> Iterator[SecureStore]:
         store.close()
 
 
+@pytest.mark.long("features")
 def test_mistakes_are_found_before_a_machine_is_made(laptop: Laptop) -> None:
     assert "no image ubuntu" in laptop.fail_to_create("--image", "ubuntu")
     assert "no size huge" in laptop.fail_to_create("--size", "huge")
@@ -119,6 +120,7 @@ def test_mistakes_are_found_before_a_machine_is_made(laptop: Laptop) -> None:
         assert state["made"] == 0 and state["calls"].count("create") == 1 and "clean-up" in state["calls"]
 
 
+@pytest.mark.long("features")
 def test_an_upgrade_needs_the_packages_of_each_pools_architecture(laptop: Laptop, store: SecureStore, processes: Processes) -> None:
     gateway = Gateway(processes, store.endpoints, str(laptop.folder / "gateway.db")).start()
     admin = gateway.client()
@@ -143,6 +145,7 @@ def test_an_upgrade_needs_the_packages_of_each_pools_architecture(laptop: Laptop
     assert [file["name"] for file in admin.ok("POST", "/v2/upgrade", json=order(both))["rollout"]["packages"]["files"]] == both
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("architecture", ["amd64", "arm64"])
 def test_the_first_machine_gets_both_architectures_for_its_pools(laptop: Laptop, store: SecureStore, architecture: str) -> None:
     for file in list(laptop.packages.iterdir()):

@@ -171,6 +171,7 @@ def destroy_and_see_the_machine_go(pool: Pool, name: str) -> None:
     pool.set(0)
 
 
+@pytest.mark.long("features")
 def test_a_launch_brings_a_machine_in_a_zone_with_capacity_which_goes_when_idle(site: Site) -> None:
     pool = Pool(site, "work")
     with pool.cloud.edit() as state:

@@ -17,7 +17,7 @@ from secure_mode import SecureStore
 from test_clusters import Laptop, laptop, store  # noqa: F401
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("its store is a secure one")
+pytestmark = [pytest.mark.gulpd_only("its store is a secure one"), pytest.mark.long("features")]
 
 KEY = ROOT / "cluster/release/key"
 

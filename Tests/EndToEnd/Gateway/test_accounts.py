@@ -81,6 +81,7 @@ def refusal(answer: requests.Response) -> tuple[int, str | None]:
     return answer.status_code, problem["errors"][0]["field"] if problem.get("errors") else problem.get("part")
 
 
+@pytest.mark.long("features")
 def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: Site, tmp_path: Path) -> None:
     database = str(tmp_path / "new/gateway.db")
     if platform.postgres:
@@ -171,6 +172,7 @@ def test_logins_are_limited_by_email_and_by_the_address_that_a_trusted_proxy_nam
     assert [entry["address"] for entry in platform.admin.items("/v2/audit", by="(unknown)")[:2]] == ["127.0.0.1", "192.0.2.1"]
 
 
+@pytest.mark.long("features")
 def test_logins_from_ipv6_are_limited_by_network_and_more_loosely_by_site(second: Gateway) -> None:
     def status(address: str) -> int:
         login = {"email": "six@example.org", "password": "wrong"}
@@ -181,6 +183,7 @@ def test_logins_from_ipv6_are_limited_by_network_and_more_loosely_by_site(second
     assert status("2001:db8:2::1") == 401
 
 
+@pytest.mark.long("features")
 def test_the_audit_is_kept_unless_a_retention_is_set(platform: Platform) -> None:
     def is_kept(name: str) -> bool:
         return bool(platform.admin.items("/v2/audit", subject=name))

@@ -69,6 +69,7 @@ def run(name: str, *arguments: Any, **environment: str) -> subprocess.CompletedP
     return subprocess.run(argv, capture_output=True, text=True, timeout=60, env=clean_environment() | environment)
 
 
+@pytest.mark.long("features")
 def test_lines_are_found_by_text_and_filters(platform: Platform) -> None:
     site, admin, printer = platform.site, platform.admin, Printer(platform.site)
     name = site.launch("shop", printer.component)
@@ -120,6 +121,7 @@ def test_last_words_outlive_a_destroy_and_stay_in_their_organisation(platform: P
     assert f"megam search --in {name}" in site.megam("logs", name, expect=1).err
 
 
+@pytest.mark.long("features")
 def test_kills_lose_and_double_nothing(platform: Platform) -> None:
     site, printers = platform.site, [Printer(platform.site, name) for name in "ab"]
     name = site.launch("kills", *(printer.component for printer in printers))
@@ -138,6 +140,7 @@ def test_kills_lose_and_double_nothing(platform: Platform) -> None:
     assert len(oldest) == 222 and oldest == newest[::-1]
 
 
+@pytest.mark.long("features")
 def test_an_absence_is_made_up_for_and_its_gaps_are_marked(platform: Platform) -> None:
     site, admin = platform.site, platform.admin
     doomed, reborn = (site.launch(name, site.shell("web", "echo up; exec sleep 1000"), wait=False) for name in ["doomed", "reborn"])

@@ -112,6 +112,7 @@ def test_every_link_leads_to_a_resource_that_fits_its_served_type(platform: Plat
     assert admin.get(f"{ASSEMBLIES}/walked/components/none").status_code == 404
 
 
+@pytest.mark.long("features")
 def test_a_plan_outlives_its_gateway_and_is_launched_operated_and_deleted(platform: Platform, admin: Client) -> None:
     package, other = tar(PACKAGE | {"large": random.Random(1).randbytes(2 << 20)}), platform.add_gateway()
     plan = create(other.client(), PLANS, body(package, "x-tar"))["uri"].removeprefix(other.url)

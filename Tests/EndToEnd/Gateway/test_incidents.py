@@ -22,7 +22,7 @@ from receivers import MailServer, WebReceiver
 from standardwebhooks import Webhook, WebhookVerificationError
 from waiting import holds_for, wait_until
 
-pytestmark = pytest.mark.gulpd_only("incidents do not depend on the kind of store")
+pytestmark = [pytest.mark.gulpd_only("incidents do not depend on the kind of store"), pytest.mark.long("features")]
 
 SECRET = "correct-horse-battery"
 

@@ -12,6 +12,8 @@ from harness import Cluster, Member, Processes, Server
 from launch_harness import freeze, thaw
 from platform_harness import Client, Events, Gateway
 
+pytestmark = pytest.mark.long("features")
+
 
 @pytest.fixture
 def member(server: Server, processes: Processes) -> Iterator[Member]:

@@ -63,6 +63,7 @@ def megam(request: pytest.FixtureRequest, platform: Platform, tmp_path: Path) ->
     return Laptop(tmp_path, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
 
 
+@pytest.mark.long("features")
 def test_a_quota_refuses_what_does_not_fit_and_stops_nothing(platform: Platform, site: Site, megam: Laptop) -> None:
     acme, _ = member(platform)
     name, other = site.name(f"a{acme}"), site.name(f"b{acme}")
@@ -178,6 +179,7 @@ def test_the_page_shows_the_usage_and_changes_the_rules(platform: Platform, site
     assert (status["permissions"], status["quota"]) == (["user:www-data"], {"memoryBytes": 2 << 30})
 
 
+@pytest.mark.long("features")
 def test_a_compute_node_asks_for_its_own_machine_within_the_quota(platform: Platform, megam: Laptop, tmp_path: Path) -> None:
     acme, _ = member(platform)
     (tmp_path / "template.yaml").write_text(TEMPLATE)

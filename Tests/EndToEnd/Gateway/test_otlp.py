@@ -101,6 +101,7 @@ def wait_figure(analytics: Service, name: str, value: int) -> None:
     wait_until(lambda: (now := figure(analytics, name + '{signal="logs"}')) == value or Complaint(f"it is {now}"), f"{name} to be {value}")
 
 
+@pytest.mark.long("features")
 def test_the_export_loses_nothing_while_either_side_is_down(server: Server, programs: Programs, processes: Processes) -> None:
     identity, headers = Authority(processes.directory / "authority").issue("receiver"), processes.directory / "headers"
     receiver = Receiver(identity)

@@ -487,6 +487,7 @@ def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platf
     page.see("Memory")
 
 
+@pytest.mark.long("features")
 def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
     page.press("Launch…")
     page.fill("File", template := re.sub(r".*interfaces.*\n", "", TEMPLATE))
@@ -496,6 +497,7 @@ def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
     assert page.value("File") == template
 
 
+@pytest.mark.long("features")
 def test_update_shows_the_launched_file_with_working_inputs(page: Browser, platform: Platform) -> None:
     text = "# Ask Ann first.\n" + GREETER.replace("inputs:", "inputs:\n  motto: {secret: true, description: Said at each start}")
     text = text.replace('"${word}"', '"${word} ${motto}"')

@@ -20,7 +20,7 @@ from page_scene import FLAGS, faults_of_views, launch, script
 from platform_harness import Client, Platform
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("the page does not depend on the kind of store")
+pytestmark = [pytest.mark.gulpd_only("the page does not depend on the kind of store"), pytest.mark.long("features")]
 
 SHOW_ROWS = 'echo "rows: $(cat "$MEGAM_VOLUME_DATA/rows")"; exec sleep 86400'
 NOTES = json.dumps({"name": "notes", "components": {"db": {"ready-after": "100ms", "volumes": ["data"], "command": ["sh", "-c", SHOW_ROWS]}}})

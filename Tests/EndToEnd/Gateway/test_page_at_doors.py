@@ -27,7 +27,7 @@ from live_folder import contents_in
 from platform_harness import Client, Gateway
 from waiting import no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("it needs a secure cluster")
+pytestmark = [pytest.mark.gulpd_only("it needs a secure cluster"), pytest.mark.long("features")]
 
 IP, PAGE = "127.0.0.1", "megam.corp.test"
 

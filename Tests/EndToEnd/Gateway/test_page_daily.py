@@ -21,7 +21,7 @@ from platform_harness import Client, Platform
 from selenium.webdriver import ActionChains, Keys
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("the page does not depend on the kind of store")
+pytestmark = [pytest.mark.gulpd_only("the page does not depend on the kind of store"), pytest.mark.long("features")]
 
 
 @pytest.fixture(scope="module")

@@ -105,6 +105,7 @@ def test_a_rehearsed_update_shows_its_result_and_the_setting_ticks_the_box(page:
     page.see(", in 3 minutes")
 
 
+@pytest.mark.long("features")
 def test_a_folder_and_its_next_archive_run_with_the_pasted_values(page: Browser, platform: Platform, tmp_path: Path) -> None:
     """The component needs `app`, although .dockerignore names it. So the page is asked for it, and sends it."""
     files = {"megam.yaml": SHOP, "app/run.sh": RUN, "app/version": "one", f"app/{'é' * 70}/long": "", ".dockerignore": "app\nnode_modules\n"}

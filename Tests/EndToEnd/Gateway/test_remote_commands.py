@@ -400,6 +400,7 @@ def test_a_change_is_not_repeated_and_other_servers_are_explained(processes: Pro
             assert len(replies) == 1, line
 
 
+@pytest.mark.long("features")
 @pytest.mark.open_cluster("it starts an open cluster of its own")
 @pytest.mark.needs_root("makes network namespaces")
 @pytest.mark.parametrize("hosts", [2], indirect=True)

@@ -61,6 +61,7 @@ def test_a_start_that_cannot_work_says_why(platform: Platform, flags: str, varia
     assert (done.returncode, message in done.stderr) == (code, True), done.stderr
 
 
+@pytest.mark.long("features")
 def test_it_starts_and_stops_while_store_and_database_are_away(processes: Processes) -> None:
     store, database = free_ports(2)
     gateway = Gateway(processes, f"127.0.0.1:{store}", f"postgres://megam:hush@127.0.0.1:{database}/megam").start()

@@ -52,6 +52,7 @@ def admin(platform: Platform) -> Client:
     return platform.admin
 
 
+@pytest.mark.long("features")
 def test_the_first_second_factor_raises_the_format_and_no_older_gateway_meets_it(platform: Platform, site: Site) -> None:
     with Platform(site, postgres=platform.postgres is not None) as fresh:
         email, person = add_person(fresh.admin)
@@ -178,6 +179,7 @@ def test_people_see_and_end_their_sessions(admin: Client, second: Gateway) -> No
     assert [each["id"] for each in admin.items("/v2/sessions", email=email)] == [listed[0]["id"]]
 
 
+@pytest.mark.long("features")
 def test_megam_sets_a_factor_up_and_logs_in_by_a_code_or_an_approval(admin: Client, tmp_path: Path) -> None:
     (email, _), megam = add_person(admin), Terminal(tmp_path)
     login = ["login", admin.url, "--email", email]

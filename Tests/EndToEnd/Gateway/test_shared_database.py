@@ -27,7 +27,7 @@ from login_scene import PASSWORD, POLICY, add_person, log_in, outcome
 from platform_harness import Client, Gateway, program
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("it needs a secure cluster")
+pytestmark = [pytest.mark.gulpd_only("it needs a secure cluster"), pytest.mark.long("features")]
 
 FILE = "name: tiny\ncomponents: {main: {command: [sleep, '60']}}\n"
 

@@ -97,6 +97,7 @@ def test_all_programs_follow_members_that_change_their_addresses_in_turn(site: S
         wait_until(lambda: len(platform.admin.get("/v2/assemblies").json().get("items", [])) == 2, "the gateway to follow too")
 
 
+@pytest.mark.long("features")
 @pytest.mark.needs_root("it makes hosts out of network namespaces")
 @pytest.mark.parametrize("hosts", [3], indirect=True)
 def test_an_agent_and_an_engine_follow_a_host_name_to_its_new_address(hosts: list[Host], programs: Programs) -> None:

@@ -73,6 +73,7 @@ def scene(hosts: list[Host], programs: Programs) -> Scene:
     return Scene(hosts, programs)
 
 
+@pytest.mark.long("features")
 def test_a_clone_is_shown_and_takes_the_node_only_by_a_persons_word(scene: Scene) -> None:
     before = scene.original.instances()
     scene.boot(scene.clone)

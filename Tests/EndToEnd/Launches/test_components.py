@@ -163,6 +163,7 @@ def test_a_wait_lets_an_unhealthy_instance_pass_its_next_check(site: Site, verb:
     assert site.record(name)["state"] == "running" and reported(site, name, "main")["pid"] == report["pid"]
 
 
+@pytest.mark.long("features")
 def test_a_wait_fails_if_the_instance_stays_unhealthy(site: Site) -> None:
     name, file = launch_unhealthy(site, timeout="5s")
     assert "is unhealthy" in site.megam("update", file, "--wait", "--wait-timeout", "1s", expect=3).err
@@ -211,6 +212,7 @@ def test_ports_stay_through_restarts_and_updates_and_a_retired_directory_goes(si
     wait_until(lambda: not retired.exists(), "the directory of the second instance to go")
 
 
+@pytest.mark.long("features")
 def test_a_change_of_a_binding_restarts_signals_or_is_ignored(site: Site) -> None:
     listen = """trap 'cat "$MEGAM_BINDINGS" >> heard' USR1; touch ready; sleep 1000 & while :; do wait; done"""
     name = site.launch(
@@ -303,6 +305,7 @@ def test_a_component_reads_writes_and_watches_the_store(site: Site) -> None:
     wait_until(lambda: lines(seen) == expected, "the component to see both keys")
 
 
+@pytest.mark.long("features")
 @pytest.mark.needs_root("the agent changes users")
 def test_a_volume_and_a_check_follow_the_components_user(server: Server, programs: Programs, processes: Processes) -> None:
     secret = processes.directory / "password"

@@ -54,6 +54,7 @@ def latest(site: Site, instance: str) -> dict[str, float]:
     return next((line["instances"][instance]["metrics"] for line in top(site, instance) if line["instances"]), {})
 
 
+@pytest.mark.long("features")
 def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: Site) -> None:
     name = site.launch("tree", python("work", WORKER))
     instance = f"{name}.work.0"
@@ -84,6 +85,7 @@ def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: S
     assert "no component" in site.megam("top", f"{name}.none", expect=1).err
 
 
+@pytest.mark.long("features")
 def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_slows_down(site: Site) -> None:
     file, agent = site.processes.directory / "lines", site.agents[0]
     file.write_text("jobs 7\nnonsense\nrestarts 9")
@@ -124,6 +126,7 @@ time.sleep(300)"""
     wait_until(lambda: latest(site, f"{name}.c.0").get("jobs") == 300, "the last report")
 
 
+@pytest.mark.long("features")
 @pytest.mark.needs_root("it runs a component as another user")
 def test_another_user_can_report(server: Server, programs: Programs, processes: Processes) -> None:
     processes.directory.chmod(0o755)

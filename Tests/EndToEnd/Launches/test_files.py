@@ -57,6 +57,7 @@ def header(name: str, **fields: object) -> bytes:
     return info.tobuf()
 
 
+@pytest.mark.long("features")
 def test_every_form_of_a_tree_has_one_digest_and_arrives_whole(site: Site) -> None:
     here = site.processes.directory
     write_app(here / "app", "hello")
@@ -87,6 +88,7 @@ def test_every_form_of_a_tree_has_one_digest_and_arrives_whole(site: Site) -> No
     site.destroy_all()
 
 
+@pytest.mark.long("features")
 def test_wrong_files_are_refused_at_their_field(site: Site) -> None:
     here, end = site.processes.directory, bytes(1024)
     subprocess.run("mkdir big pipe link; truncate -s 1T big/a; mkfifo pipe/a; ln -s ../big link/a", shell=True, cwd=here, check=True)

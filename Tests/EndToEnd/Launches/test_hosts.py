@@ -63,6 +63,7 @@ def cluster(hosts, programs):
     return Cluster(hosts, programs)
 
 
+@pytest.mark.long("features")
 def test_components_and_their_logs_are_found_from_every_host(cluster, hosts, programs):
     for host in hosts:
         cluster.start_member(host, hosts)
@@ -132,6 +133,7 @@ def test_a_node_stays_while_its_agent_reaches_the_store_by_another_member(cluste
     holds_for(lambda: "" if cluster.nodes() == everybody else f"they are {cluster.nodes()}", 20, "all nodes stay up")
 
 
+@pytest.mark.long("features")
 def test_who_loses_a_lock_hears_of_it_before_another_has_it(cluster, hosts, gulpctl):
     cluster.start_member(hosts[0], hosts[:1])
     cluster.wait_nodes({"vm1": hosts[0].address})

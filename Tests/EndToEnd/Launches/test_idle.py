@@ -18,7 +18,7 @@ from proxy_harness import Proxy, metric
 from secure_cluster import SecureCluster
 from waiting import no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("etcd has no agents")
+pytestmark = [pytest.mark.gulpd_only("etcd has no agents"), pytest.mark.long("features")]
 
 SECONDS = 5
 MOST_PER_SECOND = 10

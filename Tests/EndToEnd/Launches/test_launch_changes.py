@@ -112,6 +112,7 @@ def test_an_update_does_what_its_plan_says(site: Site) -> None:
     assert "nothing to change" in site.megam("update", file, "--wait").out
 
 
+@pytest.mark.long("features")
 def test_a_failed_update_goes_back_and_a_rollback_passes_over_it(site: Site) -> None:
     name, file = write(site, "back", service(site, "web"))
     site.megam("launch", file, "--wait")
@@ -142,6 +143,7 @@ def test_an_update_under_way_is_explained_followed_and_cancelled(site: Site) -> 
     assert requests == [("launch", "done"), ("update", "superseded"), ("cancel", "done")]
 
 
+@pytest.mark.long("features")
 def test_the_next_engine_finishes_an_update_and_a_rollback(site: Site) -> None:
     name, file = write(site, "kill", service(site, "web", count=2))
     site.megam("launch", file, "--wait")
@@ -164,6 +166,7 @@ def test_the_next_engine_finishes_an_update_and_a_rollback(site: Site) -> None:
     wait_until(lambda: no_complaint(not_followed()), "megam logs -f to show each start once")
 
 
+@pytest.mark.long("features")
 def test_a_drained_node_keeps_only_volumes_and_gets_nothing_new(site: Site) -> None:
     name, file = write(site, "drain", database(site), service(site, "web", count=3))
     site.megam("launch", file, "--wait")
@@ -182,6 +185,7 @@ def test_a_drained_node_keeps_only_volumes_and_gets_nothing_new(site: Site) -> N
     assert places(site, name) == {db: node, f"{name}.web.0": node}
 
 
+@pytest.mark.long("features")
 def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     name, file = write(site, "data", database(site))
     site.megam("launch", file, "--wait")
@@ -210,6 +214,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
         wait_until(lambda: no_complaint(data.exists()), f"the volume on {node} to go")
 
 
+@pytest.mark.long("features")
 def test_after_a_power_cut_why_blames_no_file_and_start_keeps_the_order(site: Site) -> None:
     order = site.processes.directory / "order"
     base = site.shell("base", f"echo base >>{order}; sleep 1; echo ready >>{order}; exec sleep 1000", restart="never", ready_after="3s")

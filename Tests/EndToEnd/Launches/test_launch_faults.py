@@ -14,6 +14,8 @@ from launch_harness import LEASE_SECONDS, Agent, freeze, live_runs, process_stat
 from stamps import assert_no_overlap, overlaps, stamped_runs
 from waiting import Complaint, holds_for, no_complaint, wait_until
 
+pytestmark = pytest.mark.long("features")
+
 # On a busy machine a secure agent needs longer to restart than the shortest lease leaves it.
 AGENT_LEASE_SECONDS = 3 * LEASE_SECONDS
 

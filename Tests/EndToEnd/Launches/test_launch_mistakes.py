@@ -65,6 +65,7 @@ def assert_quiet(site):
     assert records() == before
 
 
+@pytest.mark.long("features")
 def test_a_launch_that_no_node_can_take_says_why_and_goes_on_when_one_can(site):
     with Writes(site):
         needs = {"cores": 2, "labels": {"disk": "fast"}}
@@ -121,6 +122,7 @@ def test_a_command_that_does_not_exist_fails_at_once(site):
     assert_quiet(site)
 
 
+@pytest.mark.long("features")
 def test_a_crash_loop_backs_off_and_ends_with_a_reason(site):
     restart = {"when": "always", "attempts": 3, "backoff": "100ms"}
     mended = site.processes.directory / "mended"

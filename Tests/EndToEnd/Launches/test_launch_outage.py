@@ -123,6 +123,7 @@ def compaction_lacks(member, revision):
     return f"it shows revision {revision - 1}"
 
 
+@pytest.mark.long("features")
 def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(server, programs, processes):
     # With leases so long that the same leadership and registration go on: no new start reads everything.
     with running_site(server, programs, processes, agents=2, engines=1, lease=300) as site:

@@ -173,6 +173,7 @@ def test_a_parameter_in_the_body_is_refused_unless_it_changes_nothing(urls: list
     call("POST", f"{queue}/ack?receipt={claim['receipt']}", b"done", 204)
 
 
+@pytest.mark.long("features")
 def test_killed_workers_lose_nothing(site: Site, urls: list[str]) -> None:
     def start(left: int) -> list:
         return [site.processes.start([sys.executable, "-Sc", WORKER, f"{url}/jobs", left], "workers") for url in urls]

@@ -43,6 +43,7 @@ def inside(site: Site, target: str, script: str) -> str:
     return site.megam("exec", target, "--", "sh", "-c", script, expect=None).out.strip()
 
 
+@pytest.mark.long("features")
 def test_a_generated_secret_lasts_as_long_as_the_volumes(site: Site) -> None:
     name = site.name("shop")
 
@@ -63,6 +64,7 @@ def test_a_generated_secret_lasts_as_long_as_the_volumes(site: Site) -> None:
     assert send("update", "1", "--input", "word=my-own-word") == "my-own-word"
 
 
+@pytest.mark.long("features")
 def test_a_client_starts_with_its_own_login_when_the_provider_has_made_it(site: Site) -> None:
     offer = {"env": {"URL": "db://${client.name}:${client.password}@${self.host}:${self.port}"}}
     db, shop = site.name("db"), site.name("shop")

@@ -15,6 +15,8 @@ from launch_harness import Programs, running_site
 from platform_harness import Client, Events, Gateway, Platform
 from waiting import Complaint, holds_for, wait_until
 
+pytestmark = pytest.mark.long("features")
+
 
 @pytest.fixture(scope="module")
 def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:

@@ -62,6 +62,7 @@ def kill_engine_at(site: Site, name: str, words: str) -> None:
     site.engines[0].start()
 
 
+@pytest.mark.long("features")
 @pytest.mark.open_cluster("it looks for words in values that are sealed")
 def test_a_killed_engine_scales_and_heals_once_and_a_replay_agrees(site: Site) -> None:
     load, starts, saved = (site.processes.directory / word for word in ("load", "starts", "saved"))

@@ -110,6 +110,7 @@ def test_members_and_both_kinds_of_proxy(site: Site) -> None:
     wait_values(pages, {"gulpd_gateway_connections": 0, "gulpd_gateway_refusals_total": 0})
 
 
+@pytest.mark.long("features")
 def test_analytics_exports_the_samples_and_the_manuals_metrics_exist(site: Site, agent: str) -> None:
     with Platform(site, analytics=True) as platform:
         gateway, analytics = (f"127.0.0.1:{each.port}" for each in (platform.gateway, platform.analytics))

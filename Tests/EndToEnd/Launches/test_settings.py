@@ -102,6 +102,7 @@ def test_the_engines_rollback_takes_a_setting_back(platform: Platform, processes
     assert variables(platform.site, name)["web"] == {"MODE": "good"}
 
 
+@pytest.mark.long("features")
 def test_a_setting_does_not_let_an_update_drop_a_file(platform: Platform, megam: Laptop) -> None:
     name = platform.site.name("dropped")
     megam.write({"compose.yaml": f"name: {name}\n{IDLE}", ".env": "DB_PASSWORD=hunter2000\nURL=db/${DB_PASSWORD}\n"})
@@ -113,6 +114,7 @@ def test_a_setting_does_not_let_an_update_drop_a_file(platform: Platform, megam:
     assert "URL is kept as it was made from the earlier DB_PASSWORD" in megam("env set DB_PASSWORD=hunter2002").err
 
 
+@pytest.mark.long("features")
 def test_a_deployment_without_dotenv_keeps_its_values(platform: Platform, megam: Laptop) -> None:
     site, name = platform.site, platform.site.name("kept")
     megam.write({"compose.yaml": f"name: {name}\n{IDLE}", ".env": "DB_PASSWORD=hunter2000\nLOG=info\n"})
@@ -131,6 +133,7 @@ def test_a_deployment_without_dotenv_keeps_its_values(platform: Platform, megam:
     assert "there is no file .env" in megam("update .", expect=2).err
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("verb", ["launch .", "deploy"])
 def test_settings_wait_for_the_launch(platform: Platform, megam: Laptop, verb: str) -> None:
     site, name = platform.site, platform.site.name("waiting")

@@ -279,6 +279,7 @@ def test_mistakes_name_their_fix(world: World, path: str) -> None:
     assert megam(f"exec {name}.process -- echo --help -o json").out == "--help -o json\n"
 
 
+@pytest.mark.long("features")
 def test_only_operators_start_commands_and_only_their_starter_types_at_any_gateway(world: World) -> None:
     world.platform.admin.ok("POST", "/v2/organisations", json={"name": "other"})
     operator, owner, viewer, outsider = (world.person(*each) for each in (["operator"], ["owner"], ["viewer"], ["owner", "other"]))
@@ -351,6 +352,7 @@ def test_input_that_is_under_way_at_a_commands_end_is_no_fault(world: World) -> 
     assert codes <= {200, 404} and 404 in codes
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize(("kind", "path"), [("process", "direct"), ("bridge", "gateway")])
 def test_a_local_port_leads_to_a_port_of_the_run_and_to_no_other_program(world: World, kind: str, path: str) -> None:
     megam, name = getattr(world, path), world.site.name(f"echo-{kind}")

@@ -122,6 +122,7 @@ def test_a_new_password_keeps_the_volume_and_the_count(platform: Platform, direc
     wait_until(lambda: not site.keys(f"/megam/assemblies/{name}/"), "the keys to go")
 
 
+@pytest.mark.long("features")
 def test_a_comment_makes_no_revision_and_old_files_are_pruned(platform: Platform, direct: Laptop) -> None:
     site, name = platform.site, platform.site.name("idle")
     path = f"/v2/assemblies/{name}"

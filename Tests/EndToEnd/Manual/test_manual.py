@@ -86,6 +86,7 @@ def fill(member, key):
                 member.kv.Put(rpc_pb2.PutRequest(key=key, value=os.urandom(size)), timeout=30)
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("filler", [b"filler", b"/megam/reports/filler"], ids=["by a client", "by reports"])
 def test_a_full_store_lets_an_assembly_be_destroyed_and_gets_room_again(server, programs, processes, gulpctl, filler):
     def set_quota(site):

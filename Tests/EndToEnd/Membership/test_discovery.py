@@ -47,6 +47,7 @@ def three_seats(request: pytest.FixtureRequest, service: Seeker, seek: Seek, ref
     return url, [f"--discovery={url}"]
 
 
+@pytest.mark.long("features")
 def test_a_cluster_forms_through_restarts_and_wrong_members(three_seats: tuple[str, list], seek: Seek) -> None:
     url, flags = three_seats
     seek("stray", *(flag.replace(url[-32:], "0" * 32) for flag in flags)).assert_refused("unknown discovery token")

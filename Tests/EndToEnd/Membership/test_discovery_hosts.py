@@ -132,6 +132,7 @@ def test_gulp_join_finds_the_private_address(hosts: list[Host]) -> None:
 
 
 # The fixture skips the test where no namespaces can be made.
+@pytest.mark.long("features")
 @pytest.mark.usefixtures("hosts")
 def test_cluster_local_boots_hosts_by_one_url(server: Server, processes: Processes) -> None:
     state = processes.directory / "local"

@@ -104,6 +104,7 @@ def test_a_promotion_keeps_the_connections_and_refuses_no_new_one(first: Member)
     assert proxy.stop() == 0
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("is_running", [True, False])
 def test_a_removed_voter_with_an_agent_goes_on_as_a_proxy_and_stays_one(make_cluster: MakeCluster, is_running: bool) -> None:
     cluster = make_cluster(3, flags=QUICK)
@@ -144,6 +145,7 @@ def test_megam_blames_no_machine_for_the_lack_of_an_engine(first: Member, proces
     assert "without vm4, no engine runs" in megam("status").stdout
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("state", ["removed", "damaged"])
 def test_a_member_that_is_added_again_keeps_its_old_files_by_itself(make_cluster: MakeCluster, state: str) -> None:
     first, _, again = make_cluster(3, flags=[*QUICK, "--autopilot=false"]).start().members
@@ -209,6 +211,7 @@ def restore(member: Member, snapshot: object, *flags: str, expect: int = 0) -> s
     )  # fmt: skip
 
 
+@pytest.mark.long("features")
 def test_proxies_follow_a_restore_in_place_and_never_go_back(first: Member, processes: Processes) -> None:
     snapshot, proxies = processes.directory / "store.db", [join(first.peer_port, first), Proxy.before([first]).wait_ready()]
     control(first, "snapshot", "save", str(snapshot))

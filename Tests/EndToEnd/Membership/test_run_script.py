@@ -20,6 +20,8 @@ from harness import ROOT, Server, clean_environment, free_ports, two_ports_in_a_
 from platform_harness import Client, program
 from waiting import wait_until
 
+pytestmark = pytest.mark.long("features")
+
 LINK = re.compile(r"(http://127\.0\.0\.1:\d+)/#/login\?token=(\S+)")
 
 

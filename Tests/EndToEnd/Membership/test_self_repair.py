@@ -82,6 +82,7 @@ def test_a_replaced_voter_returns_as_a_proxy_and_can_vote_again(boot: Boot) -> N
     assert not (same_zone.data / "member").exists()
 
 
+@pytest.mark.long("features")
 def test_a_repair_goes_on_after_the_death_of_every_process(boot: Boot) -> None:
     first, second, dead, proxy = boot("abcd")
     proxy.process.send_signal(signal.SIGSTOP)
@@ -112,6 +113,7 @@ def test_a_member_that_a_person_removed_stops_for_good_and_a_proxy_is_added_by_h
     assert records(first, "/gulp/repair") == []
 
 
+@pytest.mark.long("features")
 def test_nothing_is_repaired_or_written_when_it_is_off(boot: Boot) -> None:
     first, _, dead, proxy = boot("abcd", "--autopilot=false")
     dead.kill()
@@ -174,6 +176,7 @@ def test_a_member_on_an_older_copy_ends_and_is_rebuilt_at_its_next_start(three: 
     assert records(member, "kept") == ["yes"]
 
 
+@pytest.mark.long("features")
 def test_a_wrong_log_directory_or_a_lost_majority_changes_nothing(stopped: list[Member]) -> None:
     first, _, last = stopped
     log_flag = last.flags.pop()

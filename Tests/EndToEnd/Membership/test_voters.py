@@ -64,6 +64,7 @@ def boot(server: Server, processes: Processes, proxies: int) -> list[Seeker]:
     return [Seeker.make(server, processes, f"g{n}", f"--discovery={url}").start().wait_ready() for n in range(1 + proxies)]
 
 
+@pytest.mark.long("features")
 def test_the_only_voter_retires_once_its_successor_can_join(server: Server, processes: Processes, programs: Programs) -> None:
     first, proxy = boot(server, processes, proxies=1)
     wait_status(first, idleProxies=["g1"])
@@ -123,6 +124,7 @@ def test_one_voter_grows_to_the_wanted_number_and_reports_what_is_missing(server
     wait_status(first, warning=None)
 
 
+@pytest.mark.long("features")
 def test_a_refused_demotion_leaves_nothing_and_a_plain_store_stays_plain(make_cluster: Callable[..., Cluster]) -> None:
     cluster = make_cluster(3, flags=["--autopilot-dead-after=3s"]).start()
     leader = cluster.leader()
@@ -208,6 +210,7 @@ def test_a_demoted_leader_keeps_its_components_and_a_retired_one_hands_its_seat_
     site.wait_settled(name)
 
 
+@pytest.mark.long("features")
 def test_a_dead_machine_is_retired_with_its_volume_and_stops_its_runs_when_it_returns(site: Site) -> None:
     web = site.launch("web", site.shell("web", "exec sleep 1000", count=3, ready_after="0", on_disconnect="keep"))
     db = site.launch("db", site.shell("db", "exec sleep 1000", volumes=["data"], ready_after="0"))

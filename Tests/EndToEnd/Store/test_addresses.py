@@ -45,6 +45,7 @@ def started(make_cluster: MakeCluster, size: int) -> list[Member]:
     return members
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("size", [1, 2, 3])
 def test_one_member_moves_by_its_flags_alone(make_cluster: MakeCluster, size: int) -> None:
     members = started(make_cluster, size)
@@ -52,6 +53,7 @@ def test_one_member_moves_by_its_flags_alone(make_cluster: MakeCluster, size: in
     assert_followed(members)
 
 
+@pytest.mark.long("features")
 def test_all_members_move_at_once_and_meet_by_one_address(make_cluster: MakeCluster) -> None:
     first, *others = members = started(make_cluster, 3)
     for member in members:
@@ -64,6 +66,7 @@ def test_all_members_move_at_once_and_meet_by_one_address(make_cluster: MakeClus
     assert_followed(members)
 
 
+@pytest.mark.long("features")
 def test_members_that_have_swapped_their_addresses_find_each_other(make_cluster: MakeCluster) -> None:
     members = started(make_cluster, 3)
     ports = [[member.client_port, member.peer_port] for member in members]
@@ -98,6 +101,7 @@ def copy_of(original: Member) -> Member:
     return move(copy)
 
 
+@pytest.mark.long("features")
 def test_a_move_shuts_out_every_older_copy(make_cluster: MakeCluster) -> None:
     *_, original = members = started(make_cluster, 3)
     copy = copy_of(original)
@@ -120,6 +124,7 @@ def test_a_copy_does_not_take_the_place_of_a_member_that_its_peers_reach(make_cl
     assert_followed(members)
 
 
+@pytest.mark.long("features")
 def test_a_copy_forms_no_majority_while_a_voter_is_out_of_sight(make_cluster: MakeCluster) -> None:
     lagging, holder, original = started(make_cluster, 3)
     copy = copy_of(original)

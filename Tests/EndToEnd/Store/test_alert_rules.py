@@ -78,6 +78,7 @@ def test_the_rules_are_valid() -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.long("features")
 def test_each_rule_fires_for_its_fault_and_not_short_of_it(tmp_path: Path) -> None:
     assert set(cases(healthy=True)) == set(re.findall(r"- alert: (\w+)", RULES.read_text()))
     tests = [

@@ -96,6 +96,7 @@ def test_a_server_that_does_not_serve_voids_the_run(tmp_path):
     assert "void: range, etcd, round 1: etcd m1 ended: this is no server" in done.stdout
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("busy_runs, again, disturbed", [(0, 0, False), (1, 1, False), (2, 1, True)])
 def test_a_busy_host_leads_to_a_retry_and_then_to_a_warning(tmp_path: Path, busy_runs: int, again: int, disturbed: bool) -> None:
     stat, server = tmp_path / "stat", tmp_path / "gulpd"

@@ -64,6 +64,7 @@ def lead(cluster: Cluster, member: Member) -> None:
     assert cluster.leader() is member
 
 
+@pytest.mark.long("features")
 def test_a_leader_that_differs_after_a_compaction_is_rebuilt_and_its_data_is_kept(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, flags=[NOT_AT_START, AFTER_EACH_COMPACTION]).start()
     sound, other, corrupt = cluster.members

@@ -209,6 +209,7 @@ def test_compacted_revisions(pair, history):
         same(pair, "watch", "a", "--rev=1", "-w", form)
 
 
+@pytest.mark.long("features")
 def test_the_endpoint_that_answers_is_found(pair):
     client = pair[0]
     for endpoints in (f"127.0.0.1:1,{client.member.endpoint}", f"http://{client.member.endpoint},127.0.0.1:1"):
@@ -405,6 +406,7 @@ def in_any_order(output):
     return sorted(re.findall(rb"[^,{}\n]+", without_times(output)))
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("form", FORMATS)
 def test_members_and_endpoints_in_every_format(rivals, form):
     cluster, clients = rivals
@@ -420,6 +422,7 @@ def test_members_and_endpoints_in_every_format(rivals, form):
     clients.same("lease", "list", "-w", form, env=one)
 
 
+@pytest.mark.long("features")
 @pytest.mark.parametrize("form", ["simple", "json", "table"])
 def test_endpoints_of_which_one_is_down(rivals, form):
     cluster, clients = rivals

@@ -41,6 +41,7 @@ def test_alarms_in_every_format(rivals, one, form):
     assert clients.ours.run("alarm", "list", env=one) == (b"", [], 0)
 
 
+@pytest.mark.long("features")
 def test_members_are_defragmented(rivals):
     cluster, clients = rivals
     assert clients.same("defrag")[0].count(b"Finished defragmenting etcd member[") == 3

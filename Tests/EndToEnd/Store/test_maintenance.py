@@ -147,6 +147,7 @@ def test_livez_and_readyz_tell_what_they_looked_at(make_cluster):
     assert member.http("/livez")[0] == member.http("/readyz?exclude=data_corruption")[0] == 200
 
 
+@pytest.mark.long("features")
 @pytest.mark.gulpd_only("it has these pages since 3.5.11")
 def test_readyz_shows_a_change_of_an_alarm_as_soon_as_it_is_answered(make_cluster: MakeCluster) -> None:
     member = make_cluster(1).start().members[0]

@@ -195,6 +195,7 @@ def test_heartbeats_that_left_late_are_counted(three):
     wait_until(lambda: total(leader, name) >= before + 2, "a late heartbeat to each follower to be counted")
 
 
+@pytest.mark.long("features")
 @pytest.mark.gulpd_only("etcd counts them as failed when the leader loses its lead")
 def test_reads_that_nobody_confirms_are_counted(make_cluster):
     cluster = make_cluster(2).start()
@@ -218,6 +219,7 @@ def test_round_trips_to_peers_and_commits_of_the_state_are_timed(three):
         wait_until(lambda: total(member, commits) > before, "the commit of the put to be counted")
 
 
+@pytest.mark.long("features")
 def test_an_answered_put_is_counted_already(make_cluster):
     member = make_cluster(1).start().leader()
     for count in range(1, 201):

@@ -19,6 +19,7 @@ def renew(member, lease, timeout=60):
     return next(stream).TTL
 
 
+@pytest.mark.long("features")
 @pytest.mark.gulpd_only("etcd counts the time in which it stood still")
 @pytest.mark.parametrize("size", [1, 3])
 def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes, size):

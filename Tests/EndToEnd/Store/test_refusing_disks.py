@@ -41,6 +41,7 @@ def test_a_member_starts_again_where_there_are_no_hard_links(refuse):
     assert member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=60).kvs[0].version == 3
 
 
+@pytest.mark.long("features")
 def test_a_member_whose_log_could_not_be_synced_ends_and_comes_back(refuse):
     """Nothing is acknowledged on the failed sync, and the others go on."""
     cluster = refuse(3).start()

@@ -225,6 +225,7 @@ def test_members_and_statistics(make_cluster: Callable[..., Cluster]) -> None:
     assert [other] in [each["peerURLs"] for each in v2.send("GET", "/v2/members").json["members"]]
 
 
+@pytest.mark.long("features")
 def test_concurrent_changes_through_all_members_keep_the_tree_whole(make_cluster: Callable[..., Cluster]) -> None:
     cluster = make_cluster(3, flags=["--enable-v2", *STEADY]).start()
     clients = [V2(member) for member in cluster.members] * 3
