@@ -414,7 +414,7 @@ struct World {
     @Test func whateverHappensAnInstanceHasOneRunAtMostAndTheRightOneInTheEnd() {
         var starts = 0
         var seen: Set<String> = []
-        let seeds: UInt64 = getenv("GULP_LONG") == nil ? 50 : 2_000
+        let seeds: UInt64 = getenv("GULP_LONG") == nil ? 150 : 2_000
         for seed in 1...seeds {
             var world = World(seed: seed)
             world.startAgent()
