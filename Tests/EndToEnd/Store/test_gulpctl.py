@@ -211,6 +211,7 @@ def test_compacted_revisions(pair, history):
 
 @pytest.mark.long("features")
 def test_the_endpoint_that_answers_is_found(pair):
+    same(pair, "put", "global", "1")
     client = pair[0]
     for endpoints in (f"127.0.0.1:1,{client.member.endpoint}", f"http://{client.member.endpoint},127.0.0.1:1"):
         found = client.run("get", "global", env={"ETCDCTL_ENDPOINTS": endpoints})
