@@ -22,7 +22,7 @@ extension Inventory {
             return instance.assembly == name && instance.component == component.name
                 && (index ?? instance.index) == instance.index
         }
-        if let index, placed.isEmpty, !(0..<component.count).contains(index) {
+        if let index, placed.isEmpty, index < 0 || index >= component.count {
             throw OperationError(
                 .refused, "\(name).\(component.name) has no instance \(index); megam ps \(name) lists the instances")
         }
