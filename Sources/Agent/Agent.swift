@@ -186,7 +186,7 @@ public final class Agent: Sendable {
         try await equipment.serve(metrics) { port in
             let registrar = Registrar(
                 client: context.client, configuration: configuration, data: data, claims: claims,
-                describe: { await equipment.record(port: port) },
+                disk: equipment.diskProbe, describe: { await equipment.record(port: port) },
                 refresh: { record in
                     await equipment.refresh(&record)
                     record.doorPorts = context.doorPorts

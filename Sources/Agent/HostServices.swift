@@ -12,6 +12,7 @@ struct HostServices: NodeServices {
     let parts: [any AgentService]
     let collection: LogCollection
     let isolation: Isolation?
+    let diskProbe: DiskProbe?
     private let context: NodeContext
     private let volumes: NodeVolumes
     private let network: NetworkService?
@@ -35,6 +36,7 @@ struct HostServices: NodeServices {
         volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation, emit: emit)
         network = NetworkService(context, isolation: isolation)
         disks = DiskWatch(context)
+        diskProbe = DiskProbe(in: context.data)
         let usual = try await ServiceList.all(
             context, isolatedEngine: isolatedEngine, commands: commands, volumes: volumes, runtimes: runtimes)
         let ways = NetworkProbes(

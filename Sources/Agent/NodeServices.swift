@@ -12,6 +12,8 @@ protocol NodeServices: Sendable {
     var collection: LogCollection { get }
     /// nil in an open cluster.
     var isolation: Isolation? { get }
+    /// nil where the disk cannot stall.
+    var diskProbe: DiskProbe? { get }
 
     /// Gets all of the node's assignments, or those that have changed.
     func receive(_ wishes: [InstanceID: DesiredInstance], areAll: Bool)

@@ -14,6 +14,7 @@ import Synchronization
 /// node                     the name of the node
 /// lease                    the number of the lease, for the next agent to resume
 /// claim                    whether another agent is this node (NodeClaim)
+/// disk-probe               one byte, whose writing shows that the disk works (DiskProbe)
 /// runs/INSTANCE/           one for each instance that was assigned and is not cleaned up yet
 ///     state                its saved state (InstanceRecord)
 ///     TOKEN.ATTEMPT/       a run (Guard); the last few are kept for their logs

@@ -42,7 +42,7 @@ struct Registration: Sendable {
 /// and the earlier one gives the lease up at once and waits.
 ///
 /// A node with data of another cluster is not registered: it says so, in the log and in the store, and waits for a person
-/// (`ClusterCheck`).
+/// (`ClusterCheck`). A node whose disk has stalled lets its lease expire, so that the engine treats it as lost (`DiskProbe`).
 struct Registrar: Sendable {
     /// The registrar's messages. Each registration sends them in this order.
     enum News: Sendable {
@@ -65,6 +65,7 @@ struct Registrar: Sendable {
     let configuration: AgentConfiguration
     let data: DataDirectory
     let claims: ClaimFile
+    let disk: DiskProbe?
     /// Returns the node's record as it is now.
     let describe: @Sendable () async -> NodeRecord
     /// Sets the fields of that record which change while the node is registered. It is called often.
@@ -110,6 +111,7 @@ struct Registrar: Sendable {
             var registeredAt: ContinuousClock.Instant?
             var isStoreAway = false
             do {
+                try await disk?.waitWhileStalled()
                 var record = await describe()
                 await refresh(&record)
                 let keeper = try await acquireLease()
@@ -259,6 +261,13 @@ struct Registrar: Sendable {
             group.addTask {
                 for await _ in doubts { throw notOurs }
                 try Task.checkCancellation()
+            }
+            if let disk {
+                group.addTask {
+                    try await disk.waitForStall()
+                    throw Ended(
+                        "the disk has not finished a write for \(DiskProbe.limit); the node is lost until it has")
+                }
             }
             group.addTask { try await follow(registration) }
             group.addTask { try await keepCurrent(record, registration) }

@@ -19,6 +19,7 @@ final class ScriptedServices: NodeServices, SimulatedServer, SingleThreaded, @un
     private let door: ScriptedIngress
 
     var isolation: Isolation? { nil }
+    var diskProbe: DiskProbe? { nil }
     var machine: Machine { agent.machine }
     var process: SimulatedProcess? { agent }
     var isListening: Bool { agent.isAlive }
