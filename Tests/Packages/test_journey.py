@@ -127,6 +127,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     # The test's registry has no Debian to make the builder of.
     unusual = [line for line in warnings if "the builder's image cannot be made" not in line]
     assert {"becomes the volume dir-data" in line for line in unusual} == {True}, unusual
+    assert not [line for line in warnings if "registries add" in line], "an organisation's login does not serve the builder"
     reader.type("migrate")
     assert f"https://{SITE}" in reader.type("megam routes add")
     visitor.expect(SITE, "200 Guestbook\n", PATIENCE)

@@ -8,18 +8,21 @@ package struct ImagePull: Sendable {
     private let images: PrivateImages
     private let login: RegistryCredentials?
     private let isolatedEngine: IsolatedEngine?
+    private let isForCluster: Bool
 
     /// - Parameters:
     ///   - login: the organisation's, which comes before those in the node's files.
     ///   - isolatedEngine: for a pull that must obey network isolation, and not reach the metadata addresses.
+    ///   - isForCluster: the cluster itself needs the image, so no organisation's login would be used.
     package init(
         on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?,
-        isolatedEngine: IsolatedEngine? = nil
+        isolatedEngine: IsolatedEngine? = nil, isForCluster: Bool = false
     ) {
         self.engine = engine
         self.images = images
         self.login = login
         self.isolatedEngine = isolatedEngine
+        self.isForCluster = isForCluster
     }
 
     /// After this time a pull is slow enough to ask the registry for the reason.
@@ -147,6 +150,8 @@ package struct ImagePull: Sendable {
             let advice =
                 if !isDenied {
                     "and that the node reaches \(image.registry)"
+                } else if isForCluster {
+                    "and the node's own login for \(image.registry) in \(found?.path ?? files.dockerPath)"
                 } else if let login {
                     "or replace the login of \(login.user) by \(command)"
                 } else if let found {

@@ -9,6 +9,7 @@ struct BaseImages {
     private let images: PrivateImages
     /// Set for a preview that may use the logins only for these repositories.
     private var loginScope: LoginScope?
+    private var isForCluster: Bool = false
 
     init(of order: BuildOrder, _ context: NodeContext) async throws {
         images = PrivateImages(in: context.data, for: order.organisation)
@@ -25,6 +26,7 @@ struct BaseImages {
     init(ofNode context: NodeContext) {
         stored = RegistryLogins()
         images = PrivateImages(in: context.data, for: nil)
+        isForCluster = true
     }
 
     /// Returns the id of an image in the node's engine, which pulls it as it would for a component.
@@ -59,9 +61,9 @@ struct BaseImages {
             try await engine.inspect(name).flatMap { images.mayUse($0) ? $0.id : nil }
         }
         if !pulling || name.isLocal || name.digest != nil, let id = try await usable() { return id }
-        try await ImagePull(on: engine, images, login: login, isolatedEngine: isolatedEngine).pull(name) {
-            log.add($0 + "\n")
-        }
+        let pull = ImagePull(
+            on: engine, images, login: login, isolatedEngine: isolatedEngine, isForCluster: isForCluster)
+        try await pull.pull(name) { log.add($0 + "\n") }
         guard let id = try await usable() else { throw AgentError("the engine lacks image \(name) after pulling it") }
         return id
     }

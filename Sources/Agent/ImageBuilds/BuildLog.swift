@@ -62,12 +62,12 @@ final class BuildLog: Sendable {
     /// The beginnings of the ids of the images that the build's steps have made, or found in the engine's cache.
     var steps: Set<String> { state.withLock { $0.steps } }
 
-    /// The reason why BuildKit cannot be had; nil if there is none.
+    /// The reason why BuildKit is not available; nil if there is none.
     var warning: String? { state.withLock { $0.warning } }
 
     func warn(_ reason: String) {
         state.withLock { $0.warning = String(reason.prefix(600)) }
-        add("\nthe node's engine builds, because BuildKit cannot be had\n")
+        add("\nthe node's engine builds, because BuildKit is not available\n")
     }
 
     func add(_ text: String) { add(bytes: text.utf8) }

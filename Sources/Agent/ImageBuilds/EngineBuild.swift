@@ -5,7 +5,7 @@ import LaunchModel
 import LocalNode
 import Waiting
 
-/// Builds one image through the node's engine, where BuildKit cannot be had.
+/// Builds one image through the node's engine, where BuildKit is not available.
 struct EngineBuild: Sendable {
     private static let dockerfileName = ".megam-dockerfile"
 

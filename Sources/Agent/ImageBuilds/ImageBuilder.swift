@@ -128,10 +128,10 @@ struct ImageBuilder: Sendable {
         } catch {
             try Task.checkCancellation()
             if order.isPreview == true {
-                throw AgentError("a preview's build needs BuildKit, which cannot be had: \(error)")
+                throw AgentError("a preview's build needs BuildKit, which is not available: \(error)")
             }
             log.warn("\(error)")
-            context.logger.warning("BuildKit cannot be had, so the engine builds", metadata: ["error": "\(error)"])
+            context.logger.warning("BuildKit is not available, so the engine builds", metadata: ["error": "\(error)"])
             return nil
         }
     }

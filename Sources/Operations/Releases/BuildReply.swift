@@ -65,7 +65,9 @@ struct BuildReply: Sendable {
 
     /// Says why BuildKit has not made the image; nil if it has.
     var warning: String? {
-        answer.warning.map { "\($0). \(node.name) has built with its container engine, which knows less than BuildKit" }
+        answer.warning.map {
+            "\($0). \(node.name) has built with its container engine, which lacks some features of BuildKit"
+        }
     }
 
     /// The refusal of a build that no node can keep from the metadata addresses.
