@@ -12,6 +12,7 @@ from conftest import released_tree
 from entry_scene import IMAGE, Instance, Scene, as_input, image_layers, scene  # noqa: F401
 from laptop import PATIENCE
 from live_folder import paths_in
+from stalling_disk import own_disk, stalled
 from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.long("archive")
@@ -33,6 +34,12 @@ def note(instance: Instance, text: str) -> float:
     """Adds a row in a segment of its own, and returns a time behind its commit."""
     instance.sql(f"CREATE TABLE IF NOT EXISTS orders (note text); INSERT INTO orders VALUES ('{text}'); SELECT pg_switch_wal()")
     return time.time()
+
+
+def promoted(instance: Instance) -> Instance:
+    """Patroni calls an instance the primary as soon as it has the lock."""
+    wait_until(lambda: instance.sql("SELECT pg_is_in_recovery()", check=False) == "f", f"{instance.name} to take writes", seconds=PATIENCE)
+    return instance
 
 
 def archived(scene: Scene, name: str = "db") -> Instance:  # noqa: F811
@@ -286,6 +293,31 @@ def test_the_lock_of_a_lost_primary_is_freed_but_not_that_of_a_slow_one(scene: S
     holds_for(lambda: replica.passes("primary"), 6, "the roles must stay")
     primary.namespace.ip("link set eth0 down")
     assert "the lock is freed" in replica.serve().log
+
+
+def test_writes_go_on_when_the_disk_of_the_synchronous_replica_or_of_the_primary_stalls(scene: Scene) -> None:  # noqa: F811
+    first, stalling, third = scene.database("db", 3)
+    disk = stalling.folder / "volume"
+    with own_disk(disk):
+        first.start().serve()
+        stalling.start().serve("sync")
+        third.start().serve("async")
+        with stalled(disk):
+            note(first, "one")
+            assert "replication timeout" in first.log and first.sql("SHOW wal_sender_timeout") == "15s"
+
+        third.stop()
+        stalling.serve("sync")
+        third.start().serve("async")
+        first.run("database", "hand-over")
+        note(promoted(stalling), "two")
+        successor = wait_until(lambda: next((each for each in (first, third) if each.passes("sync")), None), "a successor", seconds=PATIENCE)
+        with stalled(disk):
+            note(promoted(successor), "three")
+        wait_until(lambda: stalling.has_ended, "the former primary to end")
+        assert "the disk has not synced" in stalling.log
+        stalling.start().serve("replica")
+        wait_until(lambda: stalling.sql(NOTES, check=False) == "one two three", "the former primary to follow", seconds=PATIENCE)
 
 
 def test_an_order_replaces_the_database_once_whichever_instance_founds_it(scene: Scene) -> None:  # noqa: F811

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import archive
 import clients
+import disk
 import in_place
 import lock
 import login_check
@@ -22,6 +23,7 @@ from settings import RESTORING, current_variables, has_data, replace_file, share
 
 # An election is over sooner.
 LEADERLESS_SECONDS = 60
+SLOW_COMMIT_SECONDS = 2
 
 
 def repeat(subject: str, work: Callable[[], object], pause: float) -> None:
@@ -53,6 +55,19 @@ class Turn:
         self.settled_clients: dict[str, str] | None = None
         self.has_finished_restore = False
 
+    @property
+    def has_successor(self) -> bool:
+        """Whether a replica is synchronous, and so could take over."""
+        return any(each.get("sync_state") == "sync" for each in self.status.get("replication", []))
+
+    def watch_disk(self) -> None:
+        """A commit also hangs while it waits for a replica, so the disk is tried by itself."""
+        since = self.pulse.waits_since
+        if since is None or time.monotonic() - since < SLOW_COMMIT_SECONDS or not self.has_successor or self.status.get("pause"):
+            return
+        if disk.is_stalled() and self.pulse.waits_since == since and self.has_successor:
+            disk.end_instance()
+
     def finish_restore(self) -> None:
         if not self.has_finished_restore:
             in_place.finish()
@@ -82,8 +97,7 @@ class Turn:
             return True
         present = json.loads(ask_patroni("GET", "/config"))
         # A single instance that gets replicas takes writes while the first one is copied.
-        has_replica = any(each.get("sync_state") == "sync" for each in self.status.get("replication", []))
-        is_strict = count > 1 and (has_replica or present.get("synchronous_mode_strict", False))
+        is_strict = count > 1 and (self.has_successor or present.get("synchronous_mode_strict", False))
         slots = {SLOT: {"type": "physical"}} if archive.is_wanted() else None
         ask_patroni("PATCH", "/config", {"synchronous_mode_strict": is_strict, "slots": slots})
         if is_strict == (count > 1):
@@ -122,6 +136,7 @@ class Keeper:
         duties: dict[str, tuple[Callable[[], object], float]] = {
             "clients": (lambda: self.as_primary(Turn.keep), 1),
             "writes": (lambda: self.as_primary(lambda turn: turn.pulse.beat()), 10),
+            "disk": (lambda: self.as_primary(Turn.watch_disk), 1),
             "restore": (lambda: self.as_primary(Turn.finish_restore), 1),
             "archive: its settings": (self.configure_archive, 1),
             "archive": (lambda: self.as_archivist(Archivist.keep_log), 3),

@@ -45,9 +45,12 @@ class Pulse:
     def beat(self) -> None:
         self.waits_since = time.monotonic()
         try:
-            number, end, moment = commit()
+            self.commit_and_switch()
         finally:
             self.waits_since = None
+
+    def commit_and_switch(self) -> None:
+        number, end, moment = commit()
         self.has_others_commits |= number != self.number + 1
         self.number = number
         if not self.switches:

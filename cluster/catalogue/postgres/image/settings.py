@@ -131,6 +131,8 @@ def patroni(has_archive: bool) -> dict[str, Any]:
         "unix_socket_directories": SOCKETS,
         # A replica that stays away must not fill the primary's disk. Its keeper has it copied anew instead.
         "max_slot_wal_keep_size": "4GB",
+        # Commits wait for a synchronous replica whose disk has stalled until this time ends its connection. Patroni then chooses the other one.
+        "wal_sender_timeout": "15s",
         # With `on` from the start, adding an archive needs no second restart.
         "archive_mode": "on",
         "archive_command": ARCHIVE_COMMAND if has_archive else "true",
