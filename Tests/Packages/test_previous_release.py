@@ -1,23 +1,29 @@
 """A cluster of release 0.5, made by its own programs, takes today's packages by its own `megam upgrade`, and its bucket restores today.
 
-Whatever an upgrade must carry over or correct is a step in `STEPS`. A step uses 0.5 up to its `yield`, and checks the upgraded cluster after it.
+Whatever an upgrade must carry over or correct is a step, as in `STEPS`. A step uses 0.5 up to its `yield`, and checks the upgraded cluster after it.
 """
 
 import base64
 import json
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
+from authenticator import enrol
+from certificates import Authority
 from conftest import PROGRAMS, ROOT, Packages, build, released_tree
 from database_scene import Database, db, slim_debian  # noqa: F401
+from gitea_forge import GiteaForge, GiteaRepository
 from internet import ADDRESS
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud
+from login_scene import PASSWORD, new_email, outcome
 from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from package_site import write_sums
+from platform_harness import Client
 from site_assembly import SITE, create, wait_for_site
 from visitors import Visitor
 from waiting import wait_until
@@ -62,6 +68,36 @@ while True:
             print("call-failed", flush=True)
     time.sleep(2)
 """
+WIKI = """
+services:
+  web:
+    image: busybox
+    command: [httpd, -f, -p, "8000", -h, /www]
+    restart: always
+    ports: ["8000"]
+    stop_signal: SIGKILL
+    environment: {GREETING: "${GREETING:-of-the-file}", DB_PASSWORD: "${DB_PASSWORD:?}"}
+    volumes: [./site:/www:ro]
+    x-megam: {routes: [auto], update: {stable-for: 0s}}
+"""
+# A request for / writes a row, and the answer has its name. /rows has SQLite's own check of the file, and all names.
+LEDGER_SERVER = """
+import http.server, sqlite3, uuid
+database = sqlite3.connect("/data/ledger.db", isolation_level=None)
+database.executescript("PRAGMA journal_mode=WAL; CREATE TABLE IF NOT EXISTS rows (name, padding)")
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/rows":
+            words = [word for query in ("PRAGMA integrity_check", "SELECT name FROM rows") for word, in database.execute(query)]
+        else:
+            words = [uuid.uuid4().hex]
+            database.execute("INSERT INTO rows VALUES (?, randomblob(4000))", words)
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(" ".join(words))))
+        self.end_headers()
+        self.wfile.write(" ".join(words).encode())
+http.server.HTTPServer(("", 8000), Handler).serve_forever()
+"""
 
 
 @pytest.fixture(scope="session")
@@ -80,6 +116,16 @@ def laptop(previous_packages: Packages, local_cloud: LocalCloud, tmp_path: Path)
     # pytest shows this if a test has failed.
     for machine in local_cloud.machines().values():
         print(machine.run("journalctl", "--no-pager", "--lines=300", "--unit=gulp*", "--unit=megam*", check=False).stdout)
+
+
+@pytest.fixture
+def gitea(db: Database, tmp_path: Path) -> Iterator[GiteaForge]:  # noqa: F811
+    """The machines trust its certificate, as they would a public forge's."""
+    identity = Authority(tmp_path / "authority").issue("gitea", (f"IP:{ADDRESS}",))
+    db.internet.give_machines("etc/ssl/certs/ca-certificates.crt", identity.ca.read_text())
+    db.internet.registry.push("library/busybox")
+    with GiteaForge(ADDRESS, identity) as gitea:
+        yield gitea
 
 
 @contextmanager
@@ -161,6 +207,112 @@ def built_image(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
 
 
 @contextmanager
+def git_source_with_preview_and_settings(laptop: Laptop, visitor: Visitor, gitea: GiteaForge) -> Iterator[None]:
+    host, repository = "wiki.example.test", GiteaRepository(gitea, "wiki", laptop.folder)
+
+    def push(word: str, branch: str = "main") -> str:
+        return repository.push({"compose.yaml": WIKI, "site/index.html": word}, f"Say {word}", branch)
+
+    (laptop.folder / "token").write_text(gitea.token)
+    laptop.megam("env", "set", "GREETING=stored", "DB_PASSWORD=of-production", "--name", "wiki")
+    push("first")
+    laptop.megam("deploy", repository.url, "--token-file", str(laptop.folder / "token"))
+    laptop.megam("preview", "on", "wiki")
+    laptop.megam("preview", "env", "set", "DB_PASSWORD=of-previews", "--name", "wiki")
+    draft = push("draft", "feature")
+    number = repository.open_pull("feature")
+    repository.wait_status(draft, "success", PATIENCE)
+    login = dict(re.findall(r"(?m)^(User|Password): (.+)$", laptop.megam("preview", "password", "wiki").stdout))
+    headers = {"Authorization": "Basic " + base64.b64encode(f"{login['User']}:{login['Password']}".encode()).decode()}
+    preview_host = f"preview-{number}--{host}"
+
+    def check(live: str, previewed: str) -> None:
+        visitor.expect(host, f"200 {live}", PATIENCE)
+        wait_until(lambda: visitor.ask(preview_host, headers=headers) == f"200 {previewed}", "the preview's page", seconds=PATIENCE)
+        assert visitor.ask(preview_host).startswith("401 ")
+        (copy,) = (each["name"] for each in laptop.json("list") if each["name"].startswith("wiki--trial-"))
+        values = [laptop.megam("exec", "-n", f"{name}.web", "--", "printenv", "GREETING", "DB_PASSWORD").stdout.split() for name in ("wiki", copy)]
+        assert values == [["stored", "of-production"], ["of-the-file", "of-previews"]]
+
+    check("first", "draft")
+    with visitor.load(host, clients=1) as answers:
+        yield
+    assert set(answers) == {"200 first"}
+    check("first", "draft")
+    assert len(laptop.json("deployments", "wiki")) == 1, "the upgrade has deployed the commit again"
+    assert "of-production" not in laptop.megam("env", "list", "--name", "wiki").stdout
+    for commit in (push("second"), push("final", "feature")):
+        repository.wait_status(commit, "success", PATIENCE)
+    check("second", "final")
+    # Today's programs edit the comment that 0.5 has written.
+    repository.close_pull(number)
+    wait_until(lambda: ["was removed" in each for each in repository.comments(number)] == [True], "the comment on the removal", seconds=PATIENCE)
+
+
+@contextmanager
+def second_factor(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    saved, email = json.loads((laptop.folder / ".config/megam/login.json").read_text()), new_email()
+
+    def client(token: str | None = None) -> Client:
+        made = Client(saved["gateway"], token)
+        made.verify = saved["cacert"]
+        return made
+
+    def log_in(**code: str) -> str:
+        return outcome(client().post("/v2/session", json={"email": email, "password": PASSWORD} | code))
+
+    link = client(saved["token"]).ok("POST", "/v2/people", json={"email": email, "organisation": "default"})["token"]
+    person = client(client().ok("POST", "/v2/session", json={"token": link})["token"])
+    person.ok("PUT", "/v2/session/password", json={"password": PASSWORD})
+    app = enrol(person)
+    spent, unspent, *_ = app.recovery_codes
+    assert log_in(code=spent) == "ok"
+    yield
+    assert person.ok("GET", "/v2/session")["person"]["email"] == email
+    assert [log_in(), log_in(code=spent)] == ["code-needed", "wrong-code"]
+    assert [log_in(code=app.code()), log_in(code=unspent)] == ["ok", "ok"]
+
+
+@contextmanager
+def sqlite_volume(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    host, file = "ledger.example.test", laptop.folder / "ledger.json"
+    backup = {"schedule": "30 2 1 1 *", "to": f"node:{min(laptop.cloud.machines())}", "password": {"secret": "backup"}}
+    web = {
+        "image": "python:3-slim", "command": ["python3", "-c", LEDGER_SERVER], "restart": "always", "ports": ["8000"], "stop_signal": "SIGKILL",
+        "volumes": ["data:/data"], "x-megam": {"routes": ["auto"], "backup": backup},
+    }  # fmt: skip
+    file.write_text(json.dumps({"name": "ledger", "services": {"web": web}, "volumes": {"data": None}}))
+    laptop.megam("secrets", "set", "ledger", "backup", stdin="for-this-test-only")
+    laptop.megam("launch", str(file), *WAIT)
+
+    def acknowledged(answers: list[str]) -> set[str]:
+        assert {answer[:3] for answer in answers} == {"200"}, [answer for answer in answers if answer[:3] != "200"]
+        return {answer[4:] for answer in answers}
+
+    def stored() -> set[str]:
+        visitor.expect(host, "200 ", PATIENCE)
+        status, integrity, *names = visitor.ask(host, "/rows").split()
+        assert (status, integrity) == ("200", "ok")
+        return set(names)
+
+    backed_up_by_0_5 = stored()
+    laptop.megam("backups", "run", "ledger.web.0", "--wait")
+    with visitor.load(host, clients=1) as answers:
+        yield
+    written = acknowledged(answers)
+    assert written <= stored()
+    laptop.megam("backups", "restore", "ledger.web.0", *WAIT)
+    restored = stored()
+    assert backed_up_by_0_5 <= restored and not written & restored
+    # The upgrade's advice: a new backup, which is whole although the database is written meanwhile.
+    with visitor.load(host) as answers:
+        laptop.megam("backups", "run", "ledger.web.0", "--wait")
+    acknowledged(answers)
+    laptop.megam("backups", "restore", "ledger.web.0", *WAIT)
+    assert restored <= stored()
+
+
+@contextmanager
 def voters_of_two_releases(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
     """Members of 0.5 report nothing about their health, which must not count against them."""
     yield
@@ -182,10 +334,11 @@ def site_under_load(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
 
 
 # The checks run in reverse order, so the last step sees the upgrade alone.
-STEPS = [generated_route_password, limited_key, private_network_and_isolation, built_image, voters_of_two_releases, site_under_load]
+STEPS = [generated_route_password, limited_key, private_network_and_isolation, built_image, second_factor, sqlite_volume, voters_of_two_releases,
+         site_under_load]  # fmt: skip
 
 
-def test_a_cluster_of_0_5_is_upgraded_under_load(db: Database, laptop: Laptop, packages: Packages) -> None:  # noqa: F811
+def test_a_cluster_of_0_5_is_upgraded_under_load(db: Database, gitea: GiteaForge, laptop: Laptop, packages: Packages) -> None:  # noqa: F811
     laptop.create.append("--wireguard")
     visitor = create(laptop, 3)
     laptop.wait_for_machines(3, 0)
@@ -199,6 +352,7 @@ def test_a_cluster_of_0_5_is_upgraded_under_load(db: Database, laptop: Laptop, p
     (db.internet.folder / "site/today").symlink_to(today)
 
     with ExitStack() as steps:
+        steps.enter_context(git_source_with_preview_and_settings(laptop, visitor, gitea))
         for step in STEPS:
             steps.enter_context(step(laptop, visitor))
         with db.watched("the upgrade"):
