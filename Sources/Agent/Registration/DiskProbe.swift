@@ -14,6 +14,8 @@ final class DiskProbe: Sendable {
     private static let pause: Duration = .seconds(10)
 
     private let path: String
+    /// A wait for a thread of the global queue, which other work may use up, would count as the disk's time.
+    private let queue = DispatchQueue(label: "disk-probe")
     /// The start of the write that has not returned yet.
     private let pendingSince = Mutex<ContinuousClock.Instant?>(nil)
 
@@ -38,7 +40,7 @@ final class DiskProbe: Sendable {
             return since != nil
         }
         guard !wasPending else { return }
-        DispatchQueue.global().async { [self] in
+        queue.async { [self] in
             // A disk that refuses the write, as a full one does, has not stalled.
             try? write()
             pendingSince.withLock { $0 = nil }
