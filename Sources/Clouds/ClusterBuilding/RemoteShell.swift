@@ -70,7 +70,9 @@ package struct RemoteShell: Sendable {
     private func upload(_ file: PackageSource.File) async throws(BuildProblem) {
         guard try await run("look for \(file.name)", Script.finding(file).text).isEmpty else { return }
         let bytes = try file.read()
-        if target.isServer { shell.onNews(target.machine, .step("sending \(file.name)")) }
+        if target.isServer, PackageFile(name: file.name) != nil {
+            shell.onNews(target.machine, .step("sending \(file.name)"))
+        }
         try await run("store \(file.name)", Script.storing(file).text, input: bytes, seconds: 3_600)
     }
 
