@@ -231,7 +231,7 @@ def git_source_with_preview_and_settings(laptop: Laptop, visitor: Visitor, gitea
         wait_until(lambda: visitor.ask(preview_host, headers=headers) == f"200 {previewed}", "the preview's page", seconds=PATIENCE)
         assert visitor.ask(preview_host).startswith("401 ")
         (copy,) = (each["name"] for each in laptop.json("list") if each["name"].startswith("wiki--trial-"))
-        values = [laptop.megam("exec", "-n", f"{name}.web", "--", "printenv", "GREETING", "DB_PASSWORD").stdout.split() for name in ("wiki", copy)]
+        values = [laptop.megam("exec", "-n", f"{name}.web", "--", "sh", "-c", "echo $GREETING $DB_PASSWORD").stdout.split() for name in ("wiki", copy)]
         assert values == [["stored", "of-production"], ["of-the-file", "of-previews"]]
 
     check("first", "draft")
