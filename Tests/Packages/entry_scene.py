@@ -179,7 +179,7 @@ class Scene:
         ip("link add scene up type bridge")
         ip(f"address add {HOST}/24 dev scene")
         urls = [f"--{flag}-client-urls=http://{HOST}:2379" for flag in ("listen", "advertise")]
-        processes.start([PROGRAMS / "gulpd", "--name=store", "--data-dir=store", *urls], "gulpd")
+        self.store = processes.start([PROGRAMS / "gulpd", "--name=store", "--data-dir=store", *urls], "gulpd")
         self.bucket = Bucket(processes)
 
     def database(self, name: str, count: int = 1, /, **inputs: str) -> list[Instance]:

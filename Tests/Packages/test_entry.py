@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import time
 from pathlib import Path
 
@@ -318,6 +319,31 @@ def test_writes_go_on_when_the_disk_of_the_synchronous_replica_or_of_the_primary
         assert "the disk has not synced" in stalling.log
         stalling.start().serve("replica")
         wait_until(lambda: stalling.sql(NOTES, check=False) == "one two three", "the former primary to follow", seconds=PATIENCE)
+
+
+def test_a_primary_waits_out_a_stall_that_holds_up_the_store_too(scene: Scene) -> None:  # noqa: F811
+    primary, replica = scene.database("db", 2)
+    disk = primary.folder / "volume"
+    with own_disk(disk):
+        primary.start().serve()
+        replica.start().serve("sync")
+        scene.store.send_signal(signal.SIGSTOP)
+        try:
+            with stalled(disk):
+                holds_for(lambda: re.findall(".*the disk has not synced.*", primary.log), 35, "the primary should wait")
+            note(primary, "one")
+        finally:
+            scene.store.send_signal(signal.SIGCONT)
+
+
+def test_the_copy_for_a_replica_may_fall_silent_for_longer_than_a_replica(scene: Scene) -> None:  # noqa: F811
+    primary = scene.database("db")[0].start().serve()
+    program = json.loads(primary.run("cat", "/run/database/patroni.json").stdout)["postgresql"]["bin_name"]["pg_basebackup"]
+    primary.run("sh", "-c", f"setsid {program} --pgdata=/tmp/copy --checkpoint=fast --max-rate=32k >/dev/null 2>&1 & echo $! >/tmp/copy.pid")
+    streams = "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'pg_basebackup' AND state = 'streaming'"
+    wait_until(lambda: primary.sql(streams) == "1", "the copy to stream the log", seconds=PATIENCE)
+    primary.run("bash", "-c", 'kill -STOP -- "-$(cat /tmp/copy.pid)"')
+    holds_for(lambda: primary.sql(streams) != "1" and "it has ended", 20, "the silent stream should stay")
 
 
 def test_an_order_replaces_the_database_once_whichever_instance_founds_it(scene: Scene) -> None:  # noqa: F811

@@ -15,7 +15,7 @@ RUN localedef -i en_US -f UTF-8 en_US.UTF-8 \
     && echo "trusted = true" >>/usr/share/postgresql/17/extension/vector.control \
     && chown postgres /usr/share/postgresql/17/extension/postgis.control
 COPY *.py /opt/database/
-RUN chmod 755 /opt/database/database.py && ln -s /opt/database/database.py /usr/local/bin/database
+RUN chmod 755 /opt/database/database.py /opt/database/patient_basebackup.py && ln -s /opt/database/database.py /usr/local/bin/database
 ENV PATH=/usr/lib/postgresql/17/bin:/usr/local/bin:/usr/bin:/bin LANG=C.UTF-8 PGUSER=postgres PYTHONUNBUFFERED=1 \
     PGBACKREST_STANZA=postgres PATRONICTL_CONFIG_FILE=/run/database/patroni.json
 USER postgres

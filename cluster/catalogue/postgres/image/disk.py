@@ -1,6 +1,6 @@
 """Ends a primary whose disk has stalled, so that the synchronous replica takes over.
 
-Patroni needs no disk to renew its lock, and no replica takes over from a primary that still answers. Ending the primary loses no row, as in a crash.
+Patroni needs no disk to renew its lock, and no replica takes over from a primary that still answers. As in a crash, no synchronous commit is lost.
 """
 
 import os
@@ -8,18 +8,20 @@ import threading
 from contextlib import suppress
 
 import psutil
-from settings import VOLUME, replace_file
+from settings import VOLUME
 
-# A busy disk syncs one small file sooner.
+# A busy disk syncs one block sooner.
 STALL_SECONDS = 15
 
 
 def is_stalled() -> bool:
-    """Syncs a file on the volume. A disk that refuses it, as a full one does, has not stalled."""
+    """Syncs a block of the volume. A disk that refuses it, as a full one does, has not stalled."""
 
     def write() -> None:
-        with suppress(OSError):
-            replace_file(VOLUME / "disk-probe", "")
+        # Overwriting a block needs no commit of the file system's journal, which would wait for other programs' writes.
+        with suppress(OSError), open(os.open(VOLUME / "disk-probe", os.O_WRONLY | os.O_CREAT, 0o600), "wb", buffering=0) as file:
+            file.write(b"\0")
+            os.fdatasync(file)
 
     probe = threading.Thread(target=write, daemon=True)
     probe.start()

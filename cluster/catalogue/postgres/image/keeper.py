@@ -14,6 +14,7 @@ import in_place
 import lock
 import login_check
 import psycopg2
+import store
 from archivist import SLOT, Archivist
 from local import Status, ask_patroni, connect, primary_status, status
 from psycopg2.extras import PhysicalReplicationConnection
@@ -61,11 +62,14 @@ class Turn:
         return any(each.get("sync_state") == "sync" for each in self.status.get("replication", []))
 
     def watch_disk(self) -> None:
-        """A commit also hangs while it waits for a replica, so the disk is tried by itself."""
+        """A commit also hangs while it waits for a replica, so the disk is tried by itself.
+
+        A replica takes the lock by a write to the store. While that hangs too, as on shared storage, ending the primary helps nobody.
+        """
         since = self.pulse.waits_since
         if since is None or time.monotonic() - since < SLOW_COMMIT_SECONDS or not self.has_successor or self.status.get("pause"):
             return
-        if disk.is_stalled() and self.pulse.waits_since == since and self.has_successor:
+        if store.takes_writes() and disk.is_stalled() and store.takes_writes() and self.pulse.waits_since == since and self.has_successor:
             disk.end_instance()
 
     def finish_restore(self) -> None:

@@ -177,6 +177,7 @@ def patroni(has_archive: bool) -> dict[str, Any]:
             # A former primary whose rewind fails holds nothing that was acknowledged and is not on the new one.
             "remove_data_directory_on_rewind_failure": True,
             "basebackup": {"checkpoint": "fast"},
+            "bin_name": {"pg_basebackup": "/opt/database/patient_basebackup.py"},
             "authentication": {
                 "superuser": {"username": "postgres", "password": variable("SUPERUSER_PASSWORD")},
                 "replication": {"username": "replicator", "password": variable("REPLICATION_PASSWORD")},

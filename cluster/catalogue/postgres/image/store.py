@@ -46,3 +46,12 @@ def read(name: str) -> tuple[str, dict[str, Any]]:
     """A key's value and its record; both are empty if it does not exist."""
     [found] = ask("kv/range", {"key": key(name)}).get("kvs", [{}])
     return base64.b64decode(found.get("value", "")).decode(), found
+
+
+def takes_writes() -> bool:
+    """Deleting a key that does not exist changes nothing, but must reach the disks of a majority."""
+    try:
+        ask("kv/deleterange", {"key": key("write-probe")})
+    except RuntimeError:
+        return False
+    return True
