@@ -1,4 +1,4 @@
-"""Counts what gulpd does for a request, and what it keeps of a key, so that no change makes it more unseen (`make test-system PART=counts`).
+"""Counts the work of a request and of a command, and the memory of a key, so that none grows unseen (`make test-system PART=counts`).
 
 Time says little on a busy machine. Instructions and allocations are nearly the same in every run: callgrind counts them while h2load makes
 requests, and each must stay within thresholds.json. If you make something cheaper, lower the threshold (`counts.py --write`, which leaves a
@@ -44,6 +44,17 @@ MANY_WATCHERS = 10_000
 KEY, VALUE = b"counts/key", b"v" * 256
 
 
+def counts_of(dump: str) -> dict[str, int]:
+    """The instructions and allocations in a dump of callgrind."""
+    names = dict(re.findall(r"^c?fn=\((\d+)\) (.+)$", dump, re.M))
+    allocators = {number for number, name in names.items() if re.fullmatch(r"(malloc|calloc|posix_memalign)('\d+)?", name)}
+    calls = re.findall(r"^cfn=\((\d+)\)[^\n]*\ncalls=(\d+)", dump, re.M)
+    return {
+        "instructions": int(re.search(r"^totals: (\d+)", dump, re.M)[1]),
+        "allocations": sum(int(count) for number, count in calls if number in allocators),
+    }
+
+
 class CountedServer:
     """gulpd under callgrind, which counts only during `count`."""
 
@@ -84,14 +95,7 @@ class CountedServer:
         work()
         self.control("-i", "off")
         self.control("-d")
-        text = self.newest_dump()
-        names = dict(re.findall(r"^c?fn=\((\d+)\) (.+)$", text, re.M))
-        allocators = {number for number, name in names.items() if re.fullmatch(r"(malloc|calloc|posix_memalign)('\d+)?", name)}
-        calls = re.findall(r"^cfn=\((\d+)\)[^\n]*\ncalls=(\d+)", text, re.M)
-        return {
-            "instructions": int(re.search(r"^totals: (\d+)", text, re.M)[1]),
-            "allocations": sum(int(count) for number, count in calls if number in allocators),
-        }
+        return counts_of(self.newest_dump())
 
     def newest_dump(self):
         """Waits for it to be whole: it is written when the program next does something."""
@@ -156,8 +160,17 @@ def compare_and_two_puts() -> rpc_pb2.TxnRequest:
     return rpc_pb2.TxnRequest(compare=[exists], success=puts)
 
 
+def count_command(server: CountedServer, name: str, *arguments: str) -> dict[str, int]:
+    """Counts a whole run of a command line, most of which is its start."""
+    program, dump = server.directory / name, server.directory / f"{name}.counts"
+    program.hardlink_to(server.directory / "gulpd")
+    command = ["valgrind", "--quiet", "--tool=callgrind", f"--callgrind-out-file={dump}", program, *arguments, f"--endpoints=127.0.0.1:{server.client}"]
+    subprocess.run(command, env={"PATH": os.environ["PATH"], "HOME": str(server.directory)}, stdout=subprocess.DEVNULL, timeout=300, check=True)
+    return counts_of(dump.read_text(errors="replace"))
+
+
 def measure(binary):
-    """Instructions and allocations of a Range, a Put, a Txn, a Range of many keys, an event, and the end of one of many watches."""
+    """Instructions and allocations of two commands, a Range, a Put, a Txn, a Range of many keys, an event, and the end of one of many watches."""
     directory = Path(tempfile.mkdtemp(prefix="gulp-counts-"))
     server = None
     try:
@@ -170,7 +183,10 @@ def measure(binary):
             "put": ("Put", rpc_pb2.PutRequest(key=KEY, value=VALUE)),
             "txn": ("Txn", compare_and_two_puts()),
         }
-        results = {}
+        results = {
+            "megam list": count_command(server, "megam", "list", "--timeout=120s"),
+            "gulpctl get": count_command(server, "gulpctl", "get", KEY.decode(), "--dial-timeout=120s", "--command-timeout=120s"),
+        }
         for name, (method, request) in works.items():
             server.load(method, request, 1_000)
             total = server.count(lambda: server.load(method, request, REQUESTS))
