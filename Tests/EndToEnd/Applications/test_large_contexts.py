@@ -130,6 +130,7 @@ def test_a_context_travels_whole_while_an_older_node_may_hold_it(nodes: Nodes, p
     check_image(nodes, megam)
 
 
+@pytest.mark.open_cluster("the second node must be a holder too, and a secure site makes it a worker")
 def test_parts_stay_while_their_list_is_out_of_reach(nodes: Nodes, processes: Processes) -> None:
     megam, (first, second) = make_project(nodes, processes.directory, is_direct=True), nodes.site.agents
     others = large_bundles(nodes)
