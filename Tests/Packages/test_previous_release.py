@@ -261,6 +261,7 @@ def second_factor(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
     def log_in(**code: str) -> str:
         return outcome(client().post("/v2/session", json={"email": email, "password": PASSWORD} | code))
 
+    laptop.megam("sign-on", "policy", "--totp", "optional")
     link = client(saved["token"]).ok("POST", "/v2/people", json={"email": email, "organisation": "default"})["token"]
     person = client(client().ok("POST", "/v2/session", json={"token": link})["token"])
     person.ok("PUT", "/v2/session/password", json={"password": PASSWORD})
