@@ -22,7 +22,7 @@ MEASURED = .build-optimised/release
 # ROOT=1 runs it through sudo, so that it has containers. A ROOT in the environment does not count.
 run: deps-runner
 	@$(RUNNER) build
-	@$(SECURE:%=GULP_SECURE=%) bash cluster/run/launcher.sh $(if $(filter command line,$(origin ROOT)),$(ROOT))
+	@exec env $(SECURE:%=GULP_SECURE=%) bash cluster/run/launcher.sh $(if $(filter command line,$(origin ROOT)),$(ROOT))
 
 # Lint, the unit tests and a short simulation, for use between commits.
 check: deps-runner
