@@ -42,6 +42,8 @@ WATCHERS = 50
 # Of one range: what each takes must not grow with their number.
 MANY_WATCHERS = 10_000
 KEY, VALUE = b"counts/key", b"v" * 256
+# A member flushes earlier writes when it finds itself idle, so the clock decides into which count that work would fall.
+WITHOUT_FLUSHES = ("--toggle-collect=rocksdb::DBImpl::BGWorkFlush(void*)", "--collect-atstart=yes")
 
 
 def counts_of(dump: str) -> dict[str, int]:
@@ -63,7 +65,7 @@ class CountedServer:
         self.directory = directory
         self.output = directory / "callgrind"
         command = [
-            "valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={self.output}", str(binary),
+            "valgrind", "--tool=callgrind", "--instr-atstart=no", *WITHOUT_FLUSHES, f"--callgrind-out-file={self.output}", str(binary),
             "--name", "counted", "--data-dir", str(directory / "data"),
             "--listen-client-urls", f"http://127.0.0.1:{self.client}",
             "--advertise-client-urls", f"http://127.0.0.1:{self.client}",
