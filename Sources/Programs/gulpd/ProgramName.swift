@@ -14,23 +14,20 @@ enum ProgramName: String, CaseIterable {
     /// The file's name decides, so a symlink of any name works, and so does a copy `megam-0.6`. The command's first word
     /// serves where /proc is not mounted.
     static var own: ProgramName? {
-        var file = [UInt8](repeating: 0, count: Int(PATH_MAX))
-        let length = readlink("/proc/self/exe", &file, file.count)
-        return ProgramName(path: String(decoding: file.prefix(max(length, 0)), as: UTF8.self))
-            ?? CommandLine.arguments.first.flatMap(ProgramName.init(path:))
+        let file = UnsafeMutablePointer<CChar>.allocate(capacity: Int(PATH_MAX) + 1)
+        defer { file.deallocate() }
+        file[max(readlink("/proc/self/exe", file, Int(PATH_MAX)), 0)] = 0
+        return named(by: file) ?? CommandLine.arguments.first.flatMap { named(by: $0) }
     }
 
-    private init?(path: String) {
-        let file = Array(path.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }.reversed())
-        func contains(_ word: String) -> Bool { file.indices.contains { file[$0...].starts(with: word.utf8) } }
-        if let name = Self.allCases.first(where: { contains($0.rawValue) }) {
-            self = name
-        } else if contains("etcd") {
-            // People put our programs in the place of etcd's.
-            self = contains("etcdctl") || contains("etcdutl") ? .gulpctl : .gulpd
-        } else {
-            return nil
-        }
+    /// Searches with the C library: Swift's generic algorithms would look up a dozen conformances, a quarter of gulpctl's start.
+    private static func named(by path: UnsafePointer<CChar>) -> ProgramName? {
+        let file = UnsafePointer(strrchr(path, Int32(UInt8(ascii: "/")))) ?? path
+        func contains(_ word: String) -> Bool { strstr(file, word) != nil }
+        for name in allCases where contains(name.rawValue) { return name }
+        // People put our programs in the place of etcd's.
+        if contains("etcdctl") || contains("etcdutl") { return .gulpctl }
+        return contains("etcd") ? .gulpd : nil
     }
 
     /// A service loads its libraries at the start, because a later attempt could fail for lack of descriptors, and end it. A gateway

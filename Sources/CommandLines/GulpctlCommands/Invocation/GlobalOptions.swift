@@ -202,7 +202,7 @@ struct GlobalOptions: Sendable {
     }
 
     private static func variable(_ name: String) -> String {
-        name.uppercased().replacingOccurrences(of: "-", with: "_")
+        String(name.uppercased().map { $0 == "-" ? "_" : $0 })
     }
 
     private static func value(
