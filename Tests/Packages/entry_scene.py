@@ -83,7 +83,7 @@ class Instance:
             os.chown(self.folder / name, 999, -1)
         (self.folder / "megam/outputs").unlink(missing_ok=True)
         self.bind()
-        [link] = re.findall(r"(?m)^RUN (.*)", DOCKERFILE.read_text().partition("\nCOPY")[2])
+        [link] = re.findall(r"(?m)^RUN (.*)", (self.image / "Dockerfile").read_text().partition("\nCOPY")[2])
         script = MOUNT + f"""mkdir -p root/var/lib/postgresql/volume root/megam
             mount --bind volume root/var/lib/postgresql/volume; mount --bind megam root/megam
             /usr/sbin/chroot root sh -ec '{link}'; exec /usr/sbin/chroot root {" ".join(AS_USER)} database start"""
@@ -150,6 +150,9 @@ class Instance:
 
     def serve(self, check: str = "primary") -> "Instance":
         assert self.reaches(check), self.log
+        if check == "primary":
+            # Patroni passes this check once it has the lock, and promotes PostgreSQL afterwards.
+            wait_until(lambda: self.sql("SELECT pg_is_in_recovery()", check=False) == "f", f"{self.name} to take writes", seconds=PATIENCE)
         return self
 
     def refusal(self) -> str:
