@@ -3,8 +3,8 @@ import Foundation
 /// Runs a scenario in a process of its own. A simulation takes over its process for good, and a trap must end only one run.
 enum ChildRun {
     static let flag = "--in-this-process"
-    /// A run takes seconds. One that takes this long waits for a real thread, or loops.
-    private static let longestSeconds: UInt32 = 120
+    /// A run takes up to two minutes on a busy machine. A run of this length waits for a real thread, or loops.
+    private static let longestSeconds: UInt32 = 600
 
     /// Starts the child, and waits for it.
     static func result(of scenario: Scenario, showsTimeline: Bool) throws -> RunResult {
@@ -26,8 +26,9 @@ enum ChildRun {
             return try JSONDecoder().decode(RunResult.self, from: json)
         }
         let reason = String(decoding: complaint, as: UTF8.self).split(separator: "\n").first ?? "see --timeline"
-        let breach = Breach(
-            promise: .noCrash, finding: "the run has ended with status \(process.terminationStatus): \(reason)")
+        let isOverdue = process.terminationReason == .uncaughtSignal && process.terminationStatus == SIGALRM
+        let end = isOverdue ? "not ended in \(longestSeconds) s" : "ended with status \(process.terminationStatus)"
+        let breach = Breach(promise: .noCrash, finding: "the run has \(end): \(reason)")
         return RunResult(breach: breach, digest: "", virtualSeconds: 0, census: [:])
     }
 
