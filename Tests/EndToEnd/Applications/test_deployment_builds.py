@@ -64,6 +64,12 @@ def test_a_failed_first_build_is_listed_with_its_last_lines(nodes: Nodes) -> Non
     assert not nodes.site.keys("/megam/assemblies/")
 
 
+def test_a_mistyped_instruction_is_named_without_the_engines_internals(nodes: Nodes) -> None:
+    followed = build(nodes, "mistyped", "true\nRUNN true")
+    shown = f"{followed.end('failed')['reason']} {followed.texts}"
+    assert 'Unknown instruction: "RUNN"' in shown and "imagebuilder" not in shown
+
+
 def test_a_cancelled_build_stops_and_makes_no_revision(nodes: Nodes) -> None:
     def images() -> int:
         return sum(agent.log.count("built an image") for agent in nodes.site.agents)

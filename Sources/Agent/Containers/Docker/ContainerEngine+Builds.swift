@@ -24,6 +24,9 @@ private struct ProgressLine: Decodable {
 }
 
 extension ContainerEngine {
+    /// podman dumps its Go struct for an unknown instruction, once into the log and once after the error's message.
+    private static let stepDump = " &imagebuilder.Step{"
+
     /// podman reads these in Buildah's terms, where mode 2 connects a step's new namespace to the default network.
     private static var bridgeQuery: KeyValuePairs<String, String> {
         [
@@ -68,9 +71,13 @@ extension ContainerEngine {
                 name: "X-Registry-Config", value: encoded.replacing("+", with: "-").replacing("/", with: "_"))
         }
         var id: String?
-        try await follow(request) { line in
-            line.stream.map(log)
-            id = line.aux?.id ?? id
+        do {
+            try await follow(request) { line in
+                if let text = line.stream, !text.contains("(UNHANDLED LOGLEVEL)\(Self.stepDump)") { log(text) }
+                id = line.aux?.id ?? id
+            }
+        } catch DockerError.refused(let status, let message) {
+            throw DockerError.refused(status: status, message: message.components(separatedBy: Self.stepDump)[0])
         }
         guard let id, let image = try await inspect(ImageName(id)) else { throw noAnswer("its build names no image") }
         return image.id
