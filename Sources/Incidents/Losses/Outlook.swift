@@ -108,7 +108,8 @@ extension Outlook.Risk {
     private static func age(of time: Timestamp, at now: Timestamp) -> String {
         let minutes = max(0, now.milliseconds - time.milliseconds) / 60_000
         return switch minutes {
-        case ..<2: "just now"
+        case 0: "less than a minute ago"
+        case 1: "a minute ago"
         case ..<120: "\(minutes) minutes ago"
         case ..<2_880: "\(minutes / 60) hours ago"
         default: "\(minutes / 1_440) days ago"

@@ -360,6 +360,10 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(
             outlook.shown(at: at(12 * hour)) { _ in true }.summary
                 == "survives the loss of a machine only in part (a.db on \(node): last backup 9 hours ago)")
+        for (seconds, age) in [(59 as Int64, "less than a minute ago"), (110, "a minute ago")] {
+            let summary = outlook.shown(at: at(3 * hour + seconds * 1_000)) { _ in true }.summary
+            #expect(summary.hasSuffix("last backup \(age))"))
+        }
         #expect(outlook.shown(at: at(12 * hour)) { _ in false }.risks.isEmpty)
         #expect(forecaster(at: 12 * hour).forecast(lossOf: [node]).volumes.map(\.hours) == [9])
         #expect(forecaster().forecast(lossOf: [node, "n4"]).volumes.map(\.lastBackup) == [nil])
