@@ -29,7 +29,7 @@ FRAMES = {
     "restore-backup": "{} starts it elsewhere from its last backup",
     "resume": "{}",
     "start": "{} tries again",
-    "update": "{} or {} changes it",
+    "update": "fix the application or its file, and run {} or {}",
 }
 
 

@@ -126,7 +126,7 @@ public struct NextStep: Record {
         case .wait: "wait"
         case .update where !name.isEmpty:
             "if it cannot be on an \(name) node, \(lines.joined(separator: " or ")) builds its image again"
-        case .update: "\(lines.joined(separator: " or ")) changes it"
+        case .update: "fix the application or its file, and run \(lines.joined(separator: " or "))"
         case .start: "\(command) tries again"
         case .resume: command
         case .destroy: "\(command) removes the assembly"

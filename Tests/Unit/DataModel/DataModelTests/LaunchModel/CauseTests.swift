@@ -53,7 +53,8 @@ import Testing
         #expect(
             several.sentence
                 == "shop.web.0 on n1 does not stay up: ended with exit code 1; restarts have not helped; 1 more of "
-                + "2 instances cannot run either; read megam logs shop.web.0; megam deploy or megam update FILE changes it"
+                + "2 instances cannot run either; read megam logs shop.web.0; "
+                + "fix the application or its file, and run megam deploy or megam update FILE"
         )
         loop.lastLines = []
         #expect(loop.nextSteps.map(\.action) == [.update])
