@@ -1,5 +1,6 @@
 """A created cluster's one address and its firewall, in the cloud `local`."""
 
+import json
 import re
 import time
 
@@ -41,6 +42,15 @@ def kill_the_door_that_leads(laptop: Laptop, visitor: Visitor) -> None:
     assert holder(laptop, visitor).name != door.name
 
 
+def log_in_while_the_gateway_starts(laptop: Laptop, voter: LocalMachine) -> None:
+    """A new voter answers SSH before its gateway has made its database."""
+    database = "/var/lib/megam-gateway/gateway.db"
+    voter.run("sh", "-ec", f"systemctl stop megam-gateway; mv {database} {database}.aside")
+    voter.run("systemd-run", "sh", "-ec", f"sleep 15; mv {database}.aside {database}; systemctl start megam-gateway")
+    login = laptop.megam("clusters", "login", "shop", "-o", "json")
+    assert json.loads(login.stdout)["isLoggedIn"] and f"waiting for the gateway on {voter.name}" in login.stderr
+
+
 def test_the_firewall_follows_the_routes_and_the_address_survives_a_stop(laptop: Laptop) -> None:
     # The laptop calls from the public network's first address.
     laptop.set_cloud({"allow-from": "198.18.0.1"})
@@ -63,6 +73,7 @@ def test_the_firewall_follows_the_routes_and_the_address_survives_a_stop(laptop:
     wait_for_site(visitor)
     wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the saved login to work", seconds=PATIENCE)
     assert laptop.megam("clusters", "ssh", "shop", "--", "hostname").stdout == f"{door.name}\n"
+    log_in_while_the_gateway_starts(laptop, laptop.cloud.machines()[door.name])
 
 
 def test_the_cluster_and_its_address_outlast_each_of_its_first_machines(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:

@@ -37,9 +37,7 @@ package struct GatewayVisitor: Sendable {
     ///
     /// - Parameter known: the authority of an earlier login. It alone counts if the machine's host key is not known.
     package func visit(trusting known: String? = nil) async throws(BuildProblem) -> Visit {
-        let script = ShellFile.loginLinks.text()
-        let parts = try await remote.run("make a login link", script).split(separator: "\n", maxSplits: 2).map(
-            String.init)
+        let parts = try await linksAndAuthority().split(separator: "\n", maxSplits: 2).map(String.init)
         let tokens = parts.prefix(2).compactMap { $0.components(separatedBy: Self.linkPath).dropFirst().first }
             .filter { $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
         guard parts.count == 3, tokens.count == 2 else {
@@ -63,6 +61,13 @@ package struct GatewayVisitor: Sendable {
         }
         let (session, failure) = try await logIn(at: address, by: tokens[0], trusting: authority)
         return Visit(entry: present, session: session, failure: failure, link: start + tokens[1], authority: authority)
+    }
+
+    private func linksAndAuthority() async throws(BuildProblem) -> String {
+        do { return try await remote.run("make a login link", ShellFile.loginLinks.text()) } catch {
+            guard error.kind == .command else { throw error }
+            throw BuildProblem(.gateway, machine: target.machine, detail: error.output.last ?? "")
+        }
     }
 
     /// Logs in over HTTPS. A jump host forwards only SSH, so behind one a failed login is returned and not thrown. The same

@@ -19,6 +19,7 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
         case neverJoined = "never-joined"
         case died
         case incomplete
+        /// With `machine`, its gateway gives no login link. Without, the login over HTTPS has failed.
         case gateway
         case notDeleted = "not-deleted"
     }
@@ -73,6 +74,9 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
     /// Whether the same step may succeed later without a person's help.
     var isPassing: Bool { error?.isPassing ?? [.unreachable, .gateway].contains(kind) }
 
+    /// Whether SSH works, but the machine's gateway gives no login link. A new voter votes before its gateway runs.
+    package var awaitsGateway: Bool { kind == .gateway && machine != nil }
+
     /// Whether the first machine's console may explain it.
     var wantsConsole: Bool { output.isEmpty && [.neverStarted, .unreachable].contains(kind) }
 
@@ -103,6 +107,8 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
                 + "and that they reach a Debian mirror"
         case .died: "\(subject) has stopped: " + (error?.description ?? "check its image and its size, and try again")
         case .incomplete: "the cluster is not complete in time\(said); try again with a longer --join-timeout"
+        case .gateway where awaitsGateway:
+            "the gateway of \(subject) gives no login link\(said); read journalctl -u megam-gateway there"
         case .gateway:
             "the login has failed\(said); check that routes, firewalls and allow-from let you reach port 443, "
                 + "and that the machines can install haproxy"

@@ -360,14 +360,14 @@ package struct ServerBuilder: Sendable {
         let deadline = SuspendingClock.now + .seconds(record.order.patienceSeconds)
         while true {
             do { return try await step() } catch {
-                guard error.kind == .unreachable else { throw error }
+                guard error.kind == .unreachable || error.awaitsGateway else { throw error }
                 // A firewall that limits logins would count each try, and never let one in again.
                 let pause = Duration.seconds(error.shellFailure == nil ? 1 : 10)
                 if error.shellFailure != nil, let machine = error.machine {
                     shell.onNews(machine, .step("waiting, because " + error.detail))
                 }
                 guard .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
-                    throw Self.lateness(error.detail)
+                    throw error.awaitsGateway ? error : Self.lateness(error.detail)
                 }
             }
         }

@@ -73,11 +73,22 @@ struct ClusterCommandContext: Printing {
         return shell
     }
 
+    /// Logs in by a voter. If its gateway is still starting, this waits for a minute and a half.
     func visit(by finder: MachineFinder) async throws -> GatewayVisitor.Visit {
         let name = finder.entry.name
         let known = try? String(contentsOfFile: files.path(name, "crt"), encoding: .utf8)
-        return try await GatewayVisitor(finder.entry, at: finder.target(nil), shell: shell(of: name)).visit(
-            trusting: known)
+        let visitor = try await GatewayVisitor(finder.entry, at: finder.target(nil), shell: shell(of: name))
+        let deadline = ContinuousClock.now + .seconds(90)
+        var isWaiting = false
+        while true {
+            do throws(BuildProblem) { return try await visitor.visit(trusting: known) } catch {
+                // A gateway that has just started gives links before the ingress leads to it.
+                guard isWaiting ? error.kind == .gateway : error.awaitsGateway, .now < deadline else { throw error }
+                if !isWaiting { tell("waiting for the gateway on \(error.machine ?? name): \(error.detail)") }
+                isWaiting = true
+            }
+            try await Task.sleep(for: .seconds(2))
+        }
     }
 
     /// Saves the authority and perhaps the login, and says how to get in.
