@@ -156,7 +156,7 @@ def deploy_the_first_release(person: Person, visitor: Visitor, folder: Path) -> 
     # The person leaves during the build.
     page.go("#/")
     page.driver.refresh()
-    person.await_text("guestbook", "td")
+    person.await_text("guestbook", ".application")
     page.see_no("Left to set up")
     person.await_deployment(1)
     assert "pip install" in page.text(".log")
