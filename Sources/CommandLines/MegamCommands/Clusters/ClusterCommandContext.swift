@@ -133,9 +133,17 @@ struct ClusterCommandContext: Printing {
         }
     }
 
-    /// Deletes the keys of a cluster, and the saved login if it is that cluster's.
+    /// Deletes the keys of a cluster, the lists of its gateways, and the saved login if it is that cluster's.
     func removeFiles(of name: String) throws {
-        if isLogin(by: try files.path(name, "crt")) { try LoginFile(environment)?.remove() }
+        if let file = LoginFile(environment) {
+            let entry = (try? files.read(name)).flatMap(ClusterEntry.init)
+            var urls = entry.map { [$0.url] + ($0.addresses ?? []).map(ClusterRecord.url(of:)) } ?? []
+            if isLogin(by: try files.path(name, "crt")), let login = try file.read() {
+                urls.append(login.gateway)
+                try file.remove()
+            }
+            for address in urls.compactMap({ GatewayAddress($0) }) { file.removeRoster(of: address) }
+        }
         try shell(of: name).removeFiles()
         for ending in ["crt", "json"] { try files.remove(name, ending) }
     }

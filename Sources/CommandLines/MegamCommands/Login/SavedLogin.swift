@@ -78,7 +78,7 @@ struct LoginFile {
     ///
     /// They are kept apart from the login, so that a script with `MEGAM_KEY` has them too. A read-only home does without.
     func roster(of gateway: GatewayAddress) -> GatewayRoster {
-        let path = "\(folder)/gateways-\(Digest.sha256(Array(gateway.description.utf8)).prefix(8).hexadecimal)"
+        let path = rosterPath(of: gateway)
         let known = (try? String(contentsOfFile: path, encoding: .utf8))?.split(separator: "\n").map(String.init)
         return GatewayRoster(of: gateway, known: known ?? []) { [folder] hosts in
             try? FileManager.default.createDirectory(
@@ -87,6 +87,12 @@ struct LoginFile {
             try? AtomicFile.replace(
                 path, with: bytes, isDurable: false, draftSuffix: ".\(UInt64.random(in: 0 ... .max))")
         }
+    }
+
+    func removeRoster(of gateway: GatewayAddress) { unlink(rosterPath(of: gateway)) }
+
+    private func rosterPath(of gateway: GatewayAddress) -> String {
+        "\(folder)/gateways-\(Digest.sha256(Array(gateway.description.utf8)).prefix(8).hexadecimal)"
     }
 
     func remove() throws { try check(unlink(path) == 0) }
