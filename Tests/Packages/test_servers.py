@@ -58,7 +58,7 @@ def roles(laptop: Laptop) -> dict[str, str]:
 
 def wipe(machine: LocalMachine) -> None:
     """Leaves a server as a new installation of its system would: at its address, and without gulp's packages and data."""
-    script = (ROOT / "Sources/Clouds/ClusterBuilding/Scripts/remove.sh").read_text()
+    script = "".join((ROOT / "Sources/Clouds/ClusterBuilding/Scripts" / name).read_text() for name in ("undo.sh", "remove.sh"))
     variables = {
         "mark": machine.read("/var/lib/megam-server/cluster").strip(),
         "mark_file": "/var/lib/megam-server/cluster",
